@@ -42,6 +42,14 @@ type Side struct {
 // Revs returns the object's history, parents before children.
 func (o *Object) Revs() []Rev { return revsOf(o.nodes) }
 
+// Began returns the HLC of the first of the [Object.Revs], or 0. It decodes no other.
+func (o *Object) Began() uint64 {
+	if len(o.nodes) == 0 {
+		return 0
+	}
+	return o.nodes[0].change().HLC
+}
+
 // RevsSince returns what was added to the end of the history since an earlier snapshot. It returns
 // false if the rest differs too, or may differ.
 func (o *Object) RevsSince(before *Object) (added []Rev, ok bool) {

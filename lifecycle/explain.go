@@ -12,6 +12,10 @@ type Link struct {
 // Explain returns the chain from the goal to the cause that holds it up. The last link is the
 // cause: a step that failed, runs, or waits for a machine. A converged object has no chain.
 func (g *Graph) Explain(e *Evaluation) []Link {
+	return g.explainInto(make([]Link, 0, 16), e) // links are large; inlined, they stay on the stack of a caller that keeps none
+}
+
+func (g *Graph) explainInto(chain []Link, e *Evaluation) []Link {
 	if e.Silent != "" {
 		s := StepState{Step: e.Goal, State: StateWaiting, For: "machine/" + e.Silent, Machine: e.Silent, Since: e.SilentSince, Code: api.MachineSilent}
 		return []Link{{StepState: s}}
@@ -23,7 +27,6 @@ func (g *Graph) Explain(e *Evaluation) []Link {
 	if !ok {
 		return inTheWay(e)
 	}
-	chain := make([]Link, 0, 16) // on the stack; links are large
 	why := ""
 	for n != nil {
 		s := e.Steps[n.at]
@@ -44,7 +47,7 @@ func (g *Graph) Explain(e *Evaluation) []Link {
 	if len(chain) == 0 {
 		return inTheWay(e)
 	}
-	return append([]Link(nil), chain...)
+	return chain
 }
 
 // inTheWay explains an object if no chain leads from the goal to the cause: the object is being

@@ -41,18 +41,24 @@ type Details struct {
 // CommaList is a list whose figure has commas in place of spaces.
 type CommaList []string
 
-// figureFields returns the typed fields of a finding by the names that they have among the figures of the API.
-func (f *Finding) figureFields() map[string]any {
-	return map[string]any{
-		"symptom": &f.Symptom, "explains": &f.Explains, "effect": &f.Effect,
-		"check": &f.Check, "advice": &f.Advice, "phase": &f.Phase,
+// figureField points to a typed field of a finding, with the name that it has among the figures of the API.
+type figureField struct {
+	name  string
+	value any
+}
 
-		"container": &f.Container, "line": &f.Quote, "names": &f.Names, "recent": &f.RecentNames,
+// figureFields returns an array, so that neither it nor the large finding is moved to the heap.
+func (f *Finding) figureFields() [19]figureField {
+	return [...]figureField{
+		{"symptom", &f.Symptom}, {"explains", &f.Explains}, {"effect", &f.Effect},
+		{"check", &f.Check}, {"advice", &f.Advice}, {"phase", &f.Phase},
 
-		"pod": &f.Pod, "behind": &f.Backends,
+		{"container", &f.Container}, {"line", &f.Quote}, {"names", &f.Names}, {"recent", &f.RecentNames},
 
-		"from": &f.From, "to": &f.To, "otherEnd": &f.OtherEnd, "unreached": &f.Unreached,
-		"machines": &f.Machines, "carrier": &f.Carrier, "repeated": &f.Repeated,
+		{"pod", &f.Pod}, {"behind", &f.Backends},
+
+		{"from", &f.From}, {"to", &f.To}, {"otherEnd", &f.OtherEnd}, {"unreached", &f.Unreached},
+		{"machines", &f.Machines}, {"carrier", &f.Carrier}, {"repeated", &f.Repeated},
 	}
 }
 
@@ -65,9 +71,9 @@ var layerFigures = [...]map[string]string{
 func (f Finding) EncodeFigures() map[string]string {
 	figures := map[string]string{}
 	maps.Copy(figures, layerFigures[f.Layer])
-	for name, field := range f.figureFields() { // the order has no effect
-		if text := formatField(field); text != "" {
-			figures[name] = text
+	for _, field := range f.figureFields() {
+		if text := formatField(field.value); text != "" {
+			figures[field.name] = text
 		}
 	}
 
@@ -80,9 +86,9 @@ func (f Finding) EncodeFigures() map[string]string {
 
 // DecodeFigures sets the typed fields of a finding that has come through the API.
 func (f *Finding) DecodeFigures() {
-	for name, field := range f.figureFields() { // the order has no effect
-		if text := f.Figures[name]; text != "" {
-			parseField(field, text)
+	for _, field := range f.figureFields() {
+		if text := f.Figures[field.name]; text != "" {
+			parseField(field.value, text)
 		}
 	}
 

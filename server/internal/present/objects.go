@@ -30,9 +30,7 @@ func Object(s engine.Seen, paths ...string) *apiv1.Object {
 		o.Fields = api.Fields{}
 		copyFields(o.Fields, all, paths)
 	}
-	if revs := s.Folded.Revs(); len(revs) > 0 {
-		o.CreatedMs = crdt.Millis(revs[0].HLC)
-	}
+	o.CreatedMs = crdt.Millis(s.Folded.Began())
 	for _, c := range explain.Conflicts(s) {
 		o.Conflicts = append(o.Conflicts, &apiv1.Conflict{Path: c.Path, Sides: c.Sides})
 	}

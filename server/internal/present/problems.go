@@ -23,10 +23,12 @@ func Problems(c *peer.Core, list []explain.Problem) (out []*apiv1.Problem) {
 	}
 
 	for _, quiet := range []bool{false, true} {
-		if quiet && len(silenced) == 0 {
+		part := list
+		if len(silenced) > 0 {
+			part = slices.DeleteFunc(slices.Clone(list), func(p explain.Problem) bool { return silenced[p.ID()] != quiet })
+		} else if quiet {
 			break
 		}
-		part := slices.DeleteFunc(slices.Clone(list), func(p explain.Problem) bool { return silenced[p.ID()] != quiet })
 		for _, group := range explain.ByCause(part) {
 			lead := convert(group.Problem)
 			for _, effect := range group.Effects[:min(len(group.Effects), maxProblems)] {
