@@ -42,7 +42,7 @@ func removeBundle(dir string) error {
 
 	// After an unmount in the service's own namespace, the directory would still be busy. If it stays mounted, the removal fails.
 	root := filepath.Join(dir, "rootfs")
-	_ = linux.InMachineMounts(func() error { return unix.Unmount(root, unix.MNT_DETACH) })
+	_ = linux.InMachineMounts(func() error { return unix.Unmount(root, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW) })
 	if err := os.Remove(root); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

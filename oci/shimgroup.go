@@ -116,6 +116,9 @@ func (g *shimGroups) takeTurn(ctx context.Context, group string) (release func()
 	}, nil
 }
 
+// createTimeout makes a shared shim end a runc that hangs. It learns of a deadline, but not of a cancellation.
+const createTimeout = 2 * time.Minute
+
 // newTask creates the task of a container of a group.
 func (g *shimGroups) newTask(ctx context.Context, group string, c containerd.Container, output cio.Creator) (containerd.Task, error) {
 	if group == "" {
@@ -128,6 +131,8 @@ func (g *shimGroups) newTask(ctx context.Context, group string, c containerd.Con
 	}
 	defer unlock()
 
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
 	task, err := c.NewTask(ctx, output)
 	if err != nil {
 		return nil, err

@@ -124,7 +124,7 @@ func isRunc(pid uint32) bool {
 	return stat.Comm == "runc" && stat.State != "Z"
 }
 
-// isStartingLogger reports whether a shim's child has yet to say that it is ready. It must first create a file on the disk.
+// isStartingLogger reports whether a shim's child has yet to say that it is ready. It waits for the keeper to create the log file.
 func isStartingLogger(pid uint32) bool {
 	ready, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", pid, fdReady))
 	return strings.HasPrefix(ready, "pipe:") && containerOfLogger(pid) != ""

@@ -66,7 +66,7 @@ func (g *shimGroups) check(ctx context.Context, group string, pinger *shimPinger
 			return
 		}
 		s, ok := g.find(group)
-		if !ok || s.isBusy() {
+		if !ok || s.isBusy() || (suspect != shim{} && s != suspect) {
 			return
 		}
 		suspect = s

@@ -104,7 +104,8 @@ func (l *large) awaitPods(pods int, version string) {
 		n := 0
 		for _, m := range l.running() {
 			for _, in := range m.host.pods {
-				if n++; !in.runs() || in.containers["app"].spec.Args[0] != version {
+				n++
+				if !in.runs() || in.containers["app"].spec.Args[0] != version {
 					return false
 				}
 			}
@@ -129,7 +130,8 @@ func (l *large) loseATenth(pods int, version string) {
 // rest makes the checks for a cluster at rest.
 func (l *large) rest() {
 	l.t.Helper()
-	if l.check.settle(); l.violation != nil {
+	l.check.settle()
+	if l.violation != nil {
 		l.t.Fatal(l.violation)
 	}
 }

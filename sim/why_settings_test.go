@@ -95,7 +95,8 @@ func TestWhyOfADrainThatWaitsForAJob(t *testing.T) {
 	drained := api.Fields{"lifecycle.target": api.Str(api.TargetDrained)}
 	s.write(s.machines[0], peer.Edit{Kind: peer.EditPatch, Key: machineKey("m3"), Fields: drained})
 	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "machine/m3"), "the pod of a job is not moved", "peer job cancel job/long", "!about to run", "!due or running")
+	says(t, s.why(s.machines[1], "machine/m3"), "the pod of a job is not moved", "peer job cancel job/long",
+		"!about to run", "!due or running")
 
 	at, hidden := s.machines[1], func(key api.Key) bool { return key.Namespace != "" }
 	a, _ := explain.New(at.core, explain.Input{Now: at.clock(), Hidden: hidden}).Why(machineKey("m3"))

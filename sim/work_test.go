@@ -50,7 +50,8 @@ func TestJoinsAndMovesCostAPeerTheSameAtAnySize(t *testing.T) {
 		move = l.workOf(func() {
 			l.people.write(to, "move", peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{"lifecycle.machine": api.Str(to.name)}})
 		})
-		if l.rest(); len(to.host.pods) != 1 {
+		l.rest()
+		if len(to.host.pods) != 1 {
 			t.Fatalf("%d pods have moved to %s", len(to.host.pods), to.name)
 		}
 		return join, move

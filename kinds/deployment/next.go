@@ -30,7 +30,7 @@ func (d *deployment) writeNext(out lifecycle.Outputs, coming []move, c lifecycle
 
 	var names []string
 	for _, s := range d.slots {
-		// A pod stays listed until it runs its new spec. It could otherwise return to its services a moment before its stop.
+		// A pod stays listed while it is being changed or deleted. It could otherwise return to its services just before its stop.
 		changes := s.leaving || (s.template == d.wanted(s) && !s.serving && !d.running[s.index])
 		stays := changes && slices.Contains(before, d.key(s.index).Name)
 		if stays || (safe && s.serving && comes[s.index] && len(names) < listed) {

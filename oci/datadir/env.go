@@ -48,6 +48,8 @@ func Expand(env []string, file string) ([]string, error) {
 }
 
 // CompleteBundle adds the variables of an env file to the bundle in the working directory.
+//
+// Deprecated: Use [CompleteBundleAt].
 func CompleteBundle(file string) error { return CompleteBundleAt(".", file) }
 
 // CompleteBundleAt adds the variables of an env file to the bundle in a directory.

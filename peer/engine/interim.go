@@ -11,7 +11,7 @@ import (
 
 // These times say how long a step must run before its start is replicated. Shorter steps write only their end.
 const (
-	// reportAfter is the rule. A start that replaces a result may take a pod out of its services.
+	// reportAfter is the default. A start that replaces a result may take a pod out of its services.
 	reportAfter = 250 * time.Millisecond
 	// reportFirstAfter applies to the first run of a step, if the pod may overlap. It counts from the last end of the same
 	// step for any object: a machine that works off a backlog is slow at all of them, and more entries would make that worse.

@@ -104,7 +104,7 @@ func (e *membership) executes(t *tracked) bool {
 	}
 
 	eligible := e.candidates()
-	if t.era != e.era { // one that wins is found much sooner than the best one
+	if t.era != e.era { // any higher score rules this machine out, so stop at the first
 		key := api.Key(t.ref).String()
 		own := sched.Score(key, e.turn.Self.Name)
 		if i := slices.IndexFunc(eligible, func(other string) bool { return sched.Score(key, other) > own }); i >= 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
 )
@@ -35,6 +36,7 @@ type barrier struct {
 	// newcomer means that the machine has just joined, and does not know the cluster yet. It waits at most until newUntil.
 	newcomer bool
 	newUntil time.Time
+	newHeads crdt.ID // the digest of its log when that last grew
 	// unscanned means that the machine may run pods that this peer does not know.
 	unscanned bool
 	// late means that this peer waits for the others' state after its start, and lateUntil is the end of
@@ -68,14 +70,17 @@ func (e *Engine) catchesUp() {
 	}
 }
 
-// longestJoinWait bounds the wait of a newcomer, since the others leave objects to it meanwhile.
+// longestJoinWait bounds the wait of a newcomer that receives nothing, since the others leave objects to it meanwhile.
 const longestJoinWait = time.Minute
 
-// endJoinWait ends the wait of a newcomer when it is over. One manager's word only shortens it: that one may be new, too.
+// endJoinWait ends the wait of a newcomer when it is over. A sync with one manager only shortens it, since that may be new too.
 func (e *Engine) endJoinWait() {
 	b := e.barrier
 	if !b.newcomer {
 		return
+	}
+	if heads := e.replica.Digest().Heads; heads != b.newHeads && !e.replica.Synced() { // the log is still arriving
+		b.newHeads, b.newUntil = heads, time.Time{}
 	}
 	b.newUntil = turn.Earliest(b.newUntil, e.turn.Now.Add(longestJoinWait))
 	if e.replica.SyncedWithManager() {

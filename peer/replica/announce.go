@@ -18,8 +18,8 @@ const (
 	// promptReach is the number of links on each side, in the ring of IDs, that get prompt announcements.
 	promptReach = 3
 
-	// While entries arrive in time, narrowReach replaces promptReach; gossip keeps at least these links. The other links then get no
-	// announcements for a narrowPause each after a round.
+	// While entries arrive in time, narrowReach replaces promptReach; gossip keeps at least these links. After a round to n other
+	// links, these get none for n times narrowPause.
 	narrowReach = 2
 	narrowPause = 250 * time.Millisecond
 	// backwardDelay is how long a predecessor then has to announce an entry itself.

@@ -44,7 +44,7 @@ const (
 	withShares    = "shares"
 )
 
-// byTie lists the pods that the loss of another machine than their own can concern. `peer status` asks about every machine, so a
+// byTie lists the pods that depend on other machines, or have host ports. `peer status` asks about every machine, so a
 // forecast must not decode all pods.
 var byTie = lookup.Index{Name: "ties to other machines", Terms: func(o *lifecycle.Object) (terms []string) {
 	if isLeased(o) {
