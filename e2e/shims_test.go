@@ -5,9 +5,11 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,6 +47,11 @@ func TestTwoReplicasServeWhileASharedShimFails(t *testing.T) {
 	c, _ := newLab(t, built.peer, 1)
 	c.boot(t)
 	c.apply(t, 1, "alice", twoReplicas("first"))
+	defer func() {
+		if t.Failed() {
+			t.Log(c.must(t, 1, "events"))
+		}
+	}()
 	settled := func() {
 		until(t, "all pods run", func() bool {
 			return c.current(t, 1, "deployment/web").ready() && c.current(t, 1, "deployment/crowd").ready() && len(c.processes(t)) == 6
@@ -67,13 +74,17 @@ func TestTwoReplicasServeWhileASharedShimFails(t *testing.T) {
 	answers("first")
 	defer startTraffic("site", visitor, url).end(t)
 
+	// No pod is hit three times, since that rolls the deployment back.
 	for _, round := range []struct {
 		greeting string
 		signal   syscall.Signal
-	}{{"first", syscall.SIGKILL}, {"second", syscall.SIGKILL}, {"third", syscall.SIGSTOP}} {
+		slot     string
+	}{{"first", syscall.SIGKILL, "-1"}, {"second", syscall.SIGKILL, "-1"}, {"third", syscall.SIGSTOP, "-0"}} {
 		var shim int
-		for shim = range c.shims(t, "web") {
-			break
+		for name := range c.processes(t) {
+			if strings.HasPrefix(name, "web") && strings.HasSuffix(name, round.slot) {
+				shim = slices.Collect(maps.Keys(c.shims(t, name)))[0]
+			}
 		}
 		victims := c.shims(t, "")[shim]
 		c.apply(t, 1, "alice", twoReplicas(round.greeting))
