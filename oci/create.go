@@ -13,6 +13,7 @@ import (
 	"github.com/containerd/containerd/v2/pkg/oci"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
+	"github.com/containerd/ttrpc"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -211,6 +212,11 @@ func (r *Runtime) refresh(ctx context.Context, rec record) error {
 func startFailure(rec record, err error) error {
 	if errdefs.IsUnavailable(err) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("create container %s of pod %s: %w", rec.Container, rec.PodName, err)
+	}
+
+	if strings.Contains(err.Error(), ttrpc.ErrClosed.Error()) { // containerd passes on only the text
+		return fault.New(api.RuntimeUnavailable, err,
+			"container %s of pod %s can't start: its containerd shim ended", rec.Container, rec.PodName)
 	}
 
 	reason := withAdvice(plainReason(err.Error()))
