@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// work is what an event costs all peers together.
+// work is the cost of an event for all peers together.
 type work struct{ entries, evaluations, childrenRead int }
 
 func (l *large) workOf(event func()) work {

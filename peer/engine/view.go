@@ -19,7 +19,7 @@ type view struct {
 	topics []string
 	// children is the number of children that were read.
 	children int
-	// forQuery means that nobody reads topics, so the costly ones are left out.
+	// forQuery means that the topics are unused, so the costly ones are left out.
 	forQuery bool
 }
 

@@ -50,7 +50,7 @@ func startsSlowly(f api.Fields, container string) bool {
 	return limit > 0 && limit < leastSharingCPU
 }
 
-// mountsStorage reports whether a container mounts a volume, a share or a path of the machine. A shim serves nobody while it
+// mountsStorage reports whether a container mounts a volume, a share or a path of the machine. A shim answers no calls while it
 // creates a container, and that blocks if the storage hangs, or the pod is frozen for a copy.
 func mountsStorage(f api.Fields, container string) bool {
 	mounts := api.Child("spec.containers", container) + ".mounts"

@@ -36,7 +36,7 @@ func parts(objects []int, o versus.Options) []part {
 		{"machines", "labs of 3, 20 and 40 machines (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Machines(ctx, o)
 		}},
-		{"bystander", "what a foreign pod and a join cost among 16 machines (root)", func(ctx context.Context) ([]report.Row, error) {
+		{"bystander", "the cost of a foreign pod and of a join among 16 machines (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Bystander(ctx, o)
 		}},
 		{"steady", "an hour of pods that come and go on five machines (root)", func(ctx context.Context) ([]report.Row, error) {
