@@ -84,3 +84,22 @@ func TestAPullWithoutAnAnnouncementGraftsItsLink(t *testing.T) {
 		t.Errorf("it sends %v", receiver.turn.Out.Send)
 	}
 }
+
+func TestPunctualEntriesEndTheWideAnnouncements(t *testing.T) {
+	s := newSpread(t, spreadConfig{peers: 2, view: 2, latency: lan, noPeriodicSync: true})
+	s.write(0)
+	receiver := s.peers[1].core
+
+	for round := range 2 {
+		receiver.spread.trees.observe(s.follow, receiver.turn.Now, time.Second)
+		for i := range calmAfter {
+			if !receiver.spread.trees.isLate() {
+				t.Fatalf("round %d: a late entry is forgotten after %d punctual ones", round, i)
+			}
+			s.write(1 + round*calmAfter + i)
+		}
+		if receiver.spread.trees.isLate() {
+			t.Fatalf("round %d: entries still count as late", round)
+		}
+	}
+}

@@ -40,9 +40,6 @@ func (l *lag) observe(d time.Duration) {
 // patience returns how long to wait before requesting an announced entry.
 func (l *lag) patience() time.Duration { return max(graftLeast, l.mean+l.deviation) }
 
-// isLong reports whether entries often come well after their announcements.
-func (l *lag) isLong() bool { return l.patience() > graftLeast }
-
 // missing is an announced entry that has not arrived.
 type missing struct {
 	seq  uint64
@@ -67,6 +64,24 @@ type tree struct {
 type forest struct {
 	common tree
 	own    map[crdt.ActorID]*tree
+	// punctual counts the batches that have arrived since the last late one.
+	punctual int
+}
+
+// calmAfter is the number of punctual batches that end a time of late ones. The lag can't tell that: most punctual batches come before
+// their announcements, and so leave it as it was.
+const calmAfter = 16
+
+// isLate reports whether entries currently come well after their announcements.
+func (f *forest) isLate() bool { return f.common.lag.patience() > graftLeast && f.punctual < calmAfter }
+
+// observe records how long after its announcement an actor's batch has arrived.
+func (f *forest) observe(actor crdt.ActorID, now time.Time, delay time.Duration) {
+	f.of(actor, now).lag.observe(delay)
+	f.common.lag.observe(delay)
+	if delay > graftLeast {
+		f.punctual = 0
+	}
 }
 
 func newForest() *forest {
@@ -147,7 +162,7 @@ func (r *replicator) spread(from crdt.MachineID, fresh bundle) {
 		switch {
 		case to == from:
 		case lazy[to]:
-			r.announcer.add(r.c.turn, i, author, fresh, r.trees.common.lag.isLong())
+			r.announcer.add(r.c.turn, i, author, fresh, r.trees.isLate())
 		default:
 			if whole == nil {
 				whole = wire.Push{Batches: fresh.batches, Fresh: true}
@@ -193,9 +208,9 @@ func (f *forest) overtaken(b crdt.Batch) bool {
 func (r *replicator) arrived(from crdt.MachineID, actor crdt.ActorID, fresh bool) {
 	if fresh {
 		r.setEager(actor, from)
+		r.trees.punctual++
 		if g := r.missing[actor]; g != nil && r.c.journal.log.Head(actor).Seq >= g.seq {
-			r.trees.of(actor, r.c.turn.Now).lag.observe(r.c.turn.Now.Sub(g.seen))
-			r.trees.common.lag.observe(r.c.turn.Now.Sub(g.seen))
+			r.trees.observe(actor, r.c.turn.Now, r.c.turn.Now.Sub(g.seen))
 			delete(r.missing, actor)
 		}
 		return
