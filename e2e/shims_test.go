@@ -74,15 +74,13 @@ func TestTwoReplicasServeWhileASharedShimFails(t *testing.T) {
 	answers("first")
 	defer startTraffic("site", visitor, url).end(t)
 
-	// No pod is hit three times, since that rolls the deployment back.
 	for _, round := range []struct {
 		greeting string
 		signal   syscall.Signal
-		slot     string
-	}{{"first", syscall.SIGKILL, "-1"}, {"second", syscall.SIGKILL, "-1"}, {"third", syscall.SIGSTOP, "-0"}} {
+	}{{"first", syscall.SIGKILL}, {"second", syscall.SIGKILL}, {"third", syscall.SIGSTOP}} {
 		var shim int
 		for name := range c.processes(t) {
-			if strings.HasPrefix(name, "web") && strings.HasSuffix(name, round.slot) {
+			if strings.HasPrefix(name, "web") && strings.HasSuffix(name, "-1") {
 				shim = slices.Collect(maps.Keys(c.shims(t, name)))[0]
 			}
 		}

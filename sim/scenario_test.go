@@ -329,6 +329,20 @@ func TestReturningMachineRollsNothingBack(t *testing.T) {
 	}
 }
 
+func TestARevisionIsNotBlamedForEarlierCrashes(t *testing.T) {
+	for _, pause := range []time.Duration{time.Minute, 0} { // the pods run again, or are in their backoff
+		s := newScenario(t, 1, "{kind: Config, name: unused}")
+		m := s.machines[0]
+		s.deploy(m, "", "hello:1")
+		s.crash(m, 4, time.Minute)
+		s.crash(m, 1, pause)
+		s.deploy(m, "", "hello:2")
+		s.runFor(30 * time.Second)
+		s.crash(m, 1, time.Second)
+		s.wantImage(3, "hello:2")
+	}
+}
+
 func TestDeadMachineDoesNotProlongATrial(t *testing.T) {
 	const fields = "onLoss: wait, unavailable: 2,"
 	s := newScenario(t, 3, "{kind: Config, name: unused}")

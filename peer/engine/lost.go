@@ -43,9 +43,9 @@ func (e *recorder) lost(l Lost) {
 
 // failuresAfter returns how many failures a step keeps after a success. A step that renews its effect without failing, as for a worker
 // that exits after its work, has no result that lasts long enough to be calm.
-func (e *recorder) failuresAfter(t *tracked, old lifecycle.Result, reads [32]byte) uint32 {
+func (e *recorder) failuresAfter(t *tracked, step *lifecycle.Step, old lifecycle.Result, reads [32]byte) uint32 {
 	renewed := old.Phase == lifecycle.PhaseDone && old.Reads == reads
-	if renewed && e.turn.Now.Sub(time.UnixMilli(t.lostAt)) > calm {
+	if changesContainers(step, old, reads) || renewed && e.turn.Now.Sub(time.UnixMilli(t.lostAt)) > calm {
 		return 0
 	}
 	return uint32(old.Failures)

@@ -38,7 +38,7 @@ func (e *recorder) outcome(t *tracked, step *lifecycle.Step, reads [32]byte, out
 	}
 	if err == nil {
 		delete(t.tries, step.Name)
-		return crdt.Register{Phase: crdt.PhaseDone, Reads: reads, Outputs: out, Failures: e.failuresAfter(t, old, reads)}
+		return crdt.Register{Phase: crdt.PhaseDone, Reads: reads, Outputs: out, Failures: e.failuresAfter(t, step, old, reads)}
 	}
 	if pending := (*lifecycle.Pending)(nil); errors.As(err, &pending) {
 		delete(t.tries, step.Name)

@@ -11,11 +11,17 @@ import (
 
 // failuresBefore returns how many earlier failures count for the backoff of an attempt with these reads.
 func failuresBefore(step *lifecycle.Step, old lifecycle.Result, reads [32]byte) uint32 {
-	if step.FreshBackoff && (old.Phase == lifecycle.PhaseDone || old.Reads != reads) {
+	if changesContainers(step, old, reads) || step.FreshBackoff && (old.Phase == lifecycle.PhaseDone || old.Reads != reads) {
 		return 0
 	}
 
 	return uint32(old.Failures)
+}
+
+// changesContainers reports whether an attempt gives a pod's containers other settings. It inherits no failures, or a new revision
+// would be blamed for the crashes of the last one.
+func changesContainers(step *lifecycle.Step, old lifecycle.Result, reads [32]byte) bool {
+	return step.Name == containerStep && old.Reads != reads
 }
 
 // delayAfter returns the wait after a failure, which may choose its own backoff.
