@@ -214,7 +214,8 @@ func startFailure(rec record, err error) error {
 		return fmt.Errorf("create container %s of pod %s: %w", rec.Container, rec.PodName, err)
 	}
 
-	if strings.Contains(err.Error(), ttrpc.ErrClosed.Error()) { // containerd passes on only the text
+	// A pod's own shim may end because of its spec.
+	if rec.Shim != "" && strings.Contains(err.Error(), ttrpc.ErrClosed.Error()) { // containerd passes on only the text
 		return fault.New(api.RuntimeUnavailable, err,
 			"container %s of pod %s can't start: its containerd shim ended", rec.Container, rec.PodName)
 	}

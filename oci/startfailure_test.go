@@ -8,10 +8,12 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// A deployment does not blame its revision for this code.
-func TestAShimThatEndsDuringAStartIsAFaultOfTheRuntime(t *testing.T) {
-	err := startFailure(record{}, errors.New("failed to create shim task: ttrpc: closed: unknown"))
-	if step, ok := errors.AsType[*lifecycle.Error](err); !ok || step.Code != api.RuntimeUnavailable {
-		t.Errorf("got %#v", step)
+// A deployment does not blame its revision for a fault of the runtime.
+func TestOnlyASharedShimThatEndsDuringAStartIsAFaultOfTheRuntime(t *testing.T) {
+	for shim, want := range map[string]string{"shared": api.RuntimeUnavailable, "": api.StepFailed} {
+		err := startFailure(record{Shim: shim}, errors.New("failed to create shim task: ttrpc: closed: unknown"))
+		if step, ok := errors.AsType[*lifecycle.Error](err); !ok || step.Code != want {
+			t.Errorf("shim %q: got %#v", shim, step)
+		}
 	}
 }
