@@ -70,13 +70,19 @@ func (l *large) until(what string, happened func() bool) {
 	l.t.Fatalf("it did not happen that %s: %v", what, l.violation)
 }
 
+// join begins the join of one more machine.
+func (l *large) join() {
+	by, i := l.machines[0], len(l.machines)
+	l.manage(by, func(log *identity.Log, now time.Time) error { return l.admit(log, i, now) }, func() {
+		l.switchOn(l.addMachine(i, by.core.AuthLog().Since(0)))
+	})
+}
+
 // grow lets machines join, one after the other, until the cluster has a size.
 func (l *large) grow(size int) {
 	by := l.machines[0]
 	for i := len(l.machines); i < size; i++ {
-		l.manage(by, func(log *identity.Log, now time.Time) error { return l.admit(log, i, now) }, func() {
-			l.switchOn(l.addMachine(i, by.core.AuthLog().Since(0)))
-		})
+		l.join()
 		l.until(machineName(i)+" is ready", func() bool {
 			seen, ok := by.core.See(machineKey(machineName(i)))
 			return ok && seen.Object.Status().Bool("status.ready")

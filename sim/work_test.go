@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/wire"
 )
 
 // work is the cost of an event for all peers together.
@@ -118,5 +120,36 @@ func TestANewcomerDecidesNothingFromAPartialLog(t *testing.T) {
 	l.deploy(6, 25, "1")
 	if join := l.workOf(func() { l.grow(9) }); join.entries > 6 {
 		t.Errorf("the join takes %+v", join)
+	}
+}
+
+func TestANewcomerThatNeverCatchesUpEndsItsWait(t *testing.T) {
+	l := newLarge(t, hooks{})
+	l.hooks.send = func(from *machine, e wire.Envelope) []wire.Envelope {
+		if len(l.machines) == 4 && e.To == l.machines[3].id { // none of its comparisons ends
+			switch m := e.Message.(type) {
+			case wire.Digest:
+				return nil
+			case wire.Vector:
+				m.Last = false
+				e.Message = m
+			}
+		}
+		return []wire.Envelope{e}
+	}
+	l.join()
+
+	const pods = 24
+	s := scenario{World: l.World, t: t}
+	for i := range pods {
+		s.apply(l.machines[0], fmt.Sprintf("{kind: Pod, name: p%d, spec: {%s}}", i, plain))
+		l.runFor(25 * time.Second)
+	}
+	running := 0
+	for _, m := range l.machines {
+		running += len(m.host.pods)
+	}
+	if running != pods || l.violation != nil {
+		t.Errorf("%d of %d pods run; %v", running, pods, l.violation)
 	}
 }

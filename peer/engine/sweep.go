@@ -35,6 +35,7 @@ type barrier struct {
 	shuttingDown bool
 	// newcomer means that the machine has just joined, and does not know the cluster yet. It waits at most until newUntil.
 	newcomer bool
+	newSince time.Time
 	newUntil time.Time
 	newHeads crdt.ID // the digest of its log when that last grew
 	// unscanned means that the machine may run pods that this peer does not know.
@@ -70,8 +71,11 @@ func (e *Engine) catchesUp() {
 	}
 }
 
-// longestJoinWait bounds the wait of a newcomer that receives nothing, since the others leave objects to it meanwhile.
-const longestJoinWait = time.Minute
+// The wait of a newcomer is bounded, since the others leave objects to it meanwhile.
+const (
+	idleJoinWait    = time.Minute // since its log last grew
+	longestJoinWait = 10 * time.Minute
+)
 
 // endJoinWait ends the wait of a newcomer when it is over. A sync with one manager only shortens it, since that may be new too.
 func (e *Engine) endJoinWait() {
@@ -82,7 +86,8 @@ func (e *Engine) endJoinWait() {
 	if heads := e.replica.Digest().Heads; heads != b.newHeads && !e.replica.Synced() { // the log is still arriving
 		b.newHeads, b.newUntil = heads, time.Time{}
 	}
-	b.newUntil = turn.Earliest(b.newUntil, e.turn.Now.Add(longestJoinWait))
+	b.newSince = turn.Earliest(b.newSince, e.turn.Now)
+	b.newUntil = turn.Earliest(b.newUntil, e.turn.Now.Add(idleJoinWait), b.newSince.Add(longestJoinWait))
 	if e.replica.SyncedWithManager() {
 		b.newUntil = turn.Earliest(b.newUntil, e.turn.Now.Add(catchUp))
 	}
