@@ -28,6 +28,8 @@ const (
 	podPause    = 300 * time.Millisecond
 	// afterEffects is how long the messages and entries of an event may go on.
 	afterEffects = 2 * time.Second
+	// firstChecks is enough for new peers to probe their paths and exchange their first reports, which would count as the cost of pods.
+	firstChecks = 25 * time.Second
 	// bystanderRest is how long the cost of rest is measured, which is subtracted.
 	bystanderRest = 10 * time.Second
 )
@@ -160,6 +162,7 @@ func (t bystanderTrial) measurePods(ctx context.Context, l *lab.Lab) error {
 	if err := t.startPods(ctx, "first", 1); err != nil { // it also unpacks the image
 		return err
 	}
+	wake.After(ctx, firstChecks)
 
 	busy, err := costOf(others, func() error { return t.startPods(ctx, "timed", foreignPods) })
 	if err != nil {
