@@ -86,8 +86,8 @@ sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from F
 	GOGC=off GOMEMLIMIT=512MiB SEEDS=$(SEEDS) FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run TestShortSeeds ./sim
 
 PEERS := 250
-PODS  := 1000
-scale: ## Simulate the joins of PEERS=250 machines, a rollout of PODS=1000, and the loss of a tenth (12 GB, 30 minutes)
+PODS  := 250
+scale: ## Simulate the joins of PEERS=250 machines, a rollout of PODS=250, and the loss of a tenth (12 GiB, 15 minutes)
 	GOMEMLIMIT=11GiB PEERS=$(PEERS) PODS=$(PODS) go test -timeout 0 -v -run '^$$' -bench Scale -benchtime 1x ./sim
 
 EDITS    := 100000
