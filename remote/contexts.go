@@ -29,6 +29,8 @@ type Context struct {
 	Hosts   []Host `json:"hosts"`
 	// Login is the secret from `peer login`. A context that has one has no hosts.
 	Login string `json:"login,omitempty"`
+	// Namespace is the namespace of commands without -n. It may be empty.
+	Namespace string `json:"namespace,omitempty"`
 }
 
 // discover returns the context of the hosts' cluster. If there is only one host, it adds the other managers, by

@@ -42,6 +42,8 @@ type Credential struct {
 	Seed []byte `json:"k,omitempty"`
 	// Grant is nil for a token.
 	Grant *Grant `json:"g,omitempty"`
+	// Namespace is a token's namespace for commands without -n. It may be empty, and grants nothing.
+	Namespace string `json:"n,omitempty"`
 	// Dialer, if set, opens the TCP connections, for example from another network namespace.
 	Dialer func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
 	// Keep, if set, stores the credential after Dial has learned of a manager's removal or demotion.

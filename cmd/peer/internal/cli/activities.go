@@ -54,7 +54,7 @@ var withoutProgress = []string{"edit", "exec", "lab exec", "lab log", "up"}
 
 // activityOf returns the progress text of a command, or "". A brief activity ends with the command's first output.
 func activityOf(cmd *cobra.Command, args []string) (activity string, brief bool) {
-	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+	name := nameOf(cmd)
 	isSet := func(flag string) bool {
 		f := cmd.Flags().Lookup(flag)
 		return f != nil && f.Value.String() == "true"

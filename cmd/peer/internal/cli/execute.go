@@ -40,7 +40,7 @@ func runLine(ctx context.Context, c *command.Parts, args []string) int {
 		c.Complete.Register(root) // it visits every command, which would slow down all other starts
 	}
 	root.SetArgs(args)
-	err := root.ExecuteContext(running)
+	err := c.Keys.ExplainUnmatched(running, root.ExecuteContext(running))
 	stopProgress()
 
 	if failed := out.failure(); failed != nil {

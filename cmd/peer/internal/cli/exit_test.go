@@ -27,7 +27,7 @@ func TestErrorsSayWhatAndWhatToDo(t *testing.T) {
 		{connect.NewError(connect.CodeInternal, errors.New("it broke")), "peer: it broke\n"},
 	} {
 		f := &fake{why: func(*apiv1.WhyRequest) (*apiv1.WhyResponse, error) { return nil, c.err }}
-		o := f.run(t, "why", "web")
+		o := f.run(t, "why", "pod/web")
 		if o.code != exit.Error || o.out != "" || !strings.HasPrefix(o.errs, c.want) {
 			t.Errorf("%v: got %+v, want code 1 and %q", c.err, o, c.want)
 		}

@@ -81,7 +81,7 @@ func TestGetOfKindsOfOtherSystems(t *testing.T) {
 	f.run(t, "get", "deploy", "-o", "name").wantOut(t, "pod/x")
 	f.run(t, "get", "svc", "-o", "name").wantOut(t, "service/x")
 	f.run(t, "get", "ns").wantErr(t, exit.Error, "It need not be created")
-	f.run(t, "get", "gone").wantErr(t, exit.Error, "pod/gone does not exist")
+	f.run(t, "get", "gone").wantErr(t, exit.Error, `no app, pod or project is named "gone"`)
 }
 
 // A word without a counterpart returns an error that says what to use instead.
@@ -93,7 +93,6 @@ func TestHabitsTellOurWay(t *testing.T) {
 // Errors about flags and subcommands are in Starling's words.
 func TestWrongFlagsAreSaid(t *testing.T) {
 	for line, want := range map[string]string{
-		"why web -n shop":            "`peer why` has no flag -n: write an object of another namespace as KIND/NAMESPACE/NAME",
 		"delete web --force":         "`peer delete` has no flag --force: there is no force",
 		"apply --dry-run=client":     "use `peer plan -f FILE`",
 		"wait web --timeout 5":       `--timeout "5": has no unit; write h, m, s or ms after the number, as in 5s`,

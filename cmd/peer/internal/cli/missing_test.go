@@ -119,11 +119,11 @@ func TestAMistypedNameGetsTheSimilarOne(t *testing.T) {
 
 	for _, command := range []string{"why", "status", "logs", "get"} {
 		for name, want := range map[string]string{
-			"greter":   "pod/greter does not exist; did you mean deployment/greeter?",
+			"greter":   `no app, pod or project is named "greter"; did you mean deployment/greeter?`,
 			"shop/wbe": `"shop" is neither a kind nor a namespace with objects; did you mean deployment/web?`,
 			"blog":     "note: there is site/blog",
 			"greeted":  "the peer's own words", // which say who deleted it
-			"other":    "the peer's own words",
+			"other":    `no app, pod or project is named "other"`,
 		} {
 			f.run(t, command, name).wantErr(t, exit.Error, want)
 		}

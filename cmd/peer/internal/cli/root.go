@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/cmd/peer/internal/cli/cluster"
@@ -32,7 +34,7 @@ func rootCommand(c *command.Parts) *cobra.Command {
 				c.Term.Meter.Show(activityOf(cmd, args))
 			}
 			_, err := c.Conn.SocketPath()
-			return err
+			return cmp.Or(err, checkNamespaceFlags(c.Keys, cmd))
 		},
 	}
 	root.SetIn(c.Term.In)
@@ -43,6 +45,7 @@ func rootCommand(c *command.Parts) *cobra.Command {
 	root.SetHelpCommand(command.HelpCommand())
 	addCommands(c, root)
 	root.AddCommand(habitCommands(c)...)
+	addNamespaceFlags(c.Keys, root)
 	return root
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/kinds"
@@ -40,13 +39,14 @@ func (c *Completer) objectNames(cmd *cobra.Command, kind string) []*apiv1.Key {
 }
 
 // Objects completes any number of objects. It offers KIND/NAME, and bare names for pods and deployments in
-// the default namespace once a first letter is typed.
+// the chosen namespace once a first letter is typed.
 func (c *Completer) Objects(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	var words []string
+	namespace := c.keys.NamespaceOfNames()
 	for _, k := range c.objectNames(cmd, "") {
 		words = append(words, client.KeyOf(k).String())
 		table := kinds.Catalog().Table(k.GetKind())
-		if (table.HasContainers || table.Children != "") && k.GetNamespace() == api.DefaultNamespace && begun != "" {
+		if (table.HasContainers || table.Children != "") && k.GetNamespace() == namespace && begun != "" {
 			words = append(words, k.GetName())
 		}
 	}
@@ -107,12 +107,16 @@ func (c *Completer) Machine(cmd *cobra.Command, args []string, begun string) ([]
 	return c.names(cmd, "Machine", begun)
 }
 
-// names completes the names of a kind's objects. Names outside of the default namespace include their namespace.
+// names completes the names of a kind's objects. Names outside of the chosen namespace include their namespace.
 func (c *Completer) names(cmd *cobra.Command, kind, begun string) ([]string, cobra.ShellCompDirective) {
 	var words []string
 	if k, ok := c.keys.Kind(cmd.Context(), kind); ok {
+		namespace := c.keys.NamespaceOfNames()
 		for _, key := range c.objectNames(cmd, k.Name) {
-			_, name, _ := strings.Cut(client.KeyOf(key).String(), "/")
+			name := key.GetName()
+			if k.Namespaced && key.GetNamespace() != namespace {
+				name = key.GetNamespace() + "/" + name
+			}
 			words = append(words, name)
 		}
 	}

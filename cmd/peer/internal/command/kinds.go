@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -19,6 +18,11 @@ type Resolver struct {
 	term *terminal.Terminal // gets hints
 
 	kinds *api.Catalog // nil until the peer was asked for it
+
+	given      string // the value of -n
+	everywhere bool   // -A
+	// unmatched is the pod that ParseKey last returned for a bare name that no workload has. It may be zero.
+	unmatched api.Key
 }
 
 // Catalog returns all kinds that the peer knows. It is called only when the built-in kinds aren't enough.
@@ -51,37 +55,58 @@ func (r *Resolver) Kind(ctx context.Context, word string) (api.Table, bool) {
 	return all.KindByName(word)
 }
 
+// kindOrCounterpart is like Kind, but also accepts other systems' words for kinds.
+func (r *Resolver) kindOrCounterpart(ctx context.Context, word string) (api.Table, bool) {
+	kind, ok := r.Kind(ctx, word)
+	if !ok {
+		kind, ok, _ = r.Known(ctx).Counterpart(word)
+	}
+	return kind, ok
+}
+
 // ParseKey parses the key of an object of any kind. It also accepts other systems' words for kinds. Without a kind, it is a
 // pod, deployment or job.
 func (r *Resolver) ParseKey(ctx context.Context, s string) (api.Key, error) {
-	key, err := kinds.Catalog().ParseKey(s)
-	if err == nil {
-		if strings.Contains(s, "/") {
-			return key, nil
-		}
-		key, ok := r.workload(ctx, key)
-		if !ok {
-			r.hintAtNamesakes(ctx, key)
-		}
-		return key, nil
+	word, rest, hasSlash := strings.Cut(s, "/")
+	if !hasSlash {
+		return r.parseBare(ctx, s)
 	}
+	if _, err := kinds.Catalog().ParseKey(s); err == nil {
+		return r.parseWithKind(kinds.Catalog(), s)
+	}
+
 	all := r.Known(ctx)
-	word, rest, _ := strings.Cut(s, "/")
 	if _, known := all.KindByName(word); known {
-		return all.ParseKey(s)
+		return r.parseWithKind(all, s)
 	}
 	if k, ok, _ := all.Counterpart(word); ok {
-		return all.ParseKey(k.Name + "/" + rest)
+		return r.parseWithKind(all, k.Name+"/"+rest)
 	}
 	if key, err := all.ParseKey("pod/" + s); err == nil {
 		if key, ok := r.workload(ctx, key); ok {
-			return key, nil
+			return r.parseWithKind(all, key.Kind+"/"+s)
 		}
 		if err := r.missingWorkload(ctx, key); err != nil {
 			return api.Key{}, err
 		}
 	}
 	return all.ParseKey(s)
+}
+
+// parseBare returns the workload of a name. If there is none, it returns a pod, which may have existed or may come.
+func (r *Resolver) parseBare(ctx context.Context, name string) (api.Key, error) {
+	key, err := kinds.Catalog().ParseKey(name)
+	if err != nil {
+		return key, err
+	}
+
+	key.Namespace = r.NamespaceOfNames()
+	key, ok := r.workload(ctx, key)
+	if !ok {
+		r.unmatched = key
+		r.hintAtNamesakes(ctx, key)
+	}
+	return key, nil
 }
 
 // WorkloadKinds lists the kinds that a name without a kind may have, in the order in which they are tried.
@@ -101,8 +126,7 @@ func (r *Resolver) missingWorkload(ctx context.Context, key api.Key) error {
 			names = append(names, o.GetKey().GetName())
 		}
 	}
-	advice := cmp.Or(api.DidYouMean(key.Name, names), "; `peer get -n "+key.Namespace+"` lists its objects")
-	return api.Errorf(api.NotFound, "the namespace %s has no pod, deployment or job %q%s", key.Namespace, key.Name, advice)
+	return noWorkload(key, api.DidYouMean(key.Name, names))
 }
 
 // workload returns the pod, deployment or job that has the namespace and name of the key, if one exists. Of several, it

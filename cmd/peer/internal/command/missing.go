@@ -34,15 +34,13 @@ func (r *Resolver) WithoutKind(ctx context.Context, args []string) (api.Key, boo
 		return api.Key{}, false
 	}
 	if word, _, two := strings.Cut(args[0], "/"); two {
-		if _, ok := r.Kind(ctx, word); ok {
-			return api.Key{}, false
-		}
-		if _, ok, _ := r.Known(ctx).Counterpart(word); ok {
+		if _, ok := r.kindOrCounterpart(ctx, word); ok {
 			return api.Key{}, false
 		}
 	}
 
-	key, err := kinds.Catalog().ParseKey("pod/" + args[0])
+	all := kinds.Catalog()
+	key, err := r.parseWithKind(all, r.fullName(all.Table("Pod"), args[0]))
 	return key, err == nil
 }
 

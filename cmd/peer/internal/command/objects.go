@@ -8,14 +8,45 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds"
 )
 
-// OneObject parses the arguments of commands that take one object: OBJ, or KIND NAME.
+// OneObject parses the arguments of commands that take one object: OBJ, or KIND NAME. A Compose service that runs in
+// the pod of another stands for their deployment.
 func (r *Resolver) OneObject(ctx context.Context, args []string) (*apiv1.Key, error) {
+	key, err := r.exactObject(ctx, args)
+	if shared, own := r.hostOf(ctx, args, key, err); own != "" {
+		r.term.Say("note: %s shares its pod with other services; this is %s", args[0], shared)
+		return client.KeyTo(shared), nil
+	}
+	return key, err
+}
+
+// hostOf takes the result of exactObject. If that found nothing for a name without a kind, it returns the deployment in
+// which a Compose service of the name runs, and its container. Otherwise, the container is "".
+func (r *Resolver) hostOf(ctx context.Context, args []string, key *apiv1.Key, err error) (host api.Key, container string) {
+	if err == nil && client.KeyOf(key) != r.unmatched {
+		return host, ""
+	}
+	service, ok := r.WithoutKind(ctx, args)
+	if !ok {
+		return host, ""
+	}
+
+	service.Kind = "Deployment"
+	host, container = compose.SharedPod(ctx, r.conn.Peer(), service)
+	if container != "" {
+		r.unmatched = api.Key{}
+	}
+	return host, container
+}
+
+// exactObject parses OBJ, or KIND NAME.
+func (r *Resolver) exactObject(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) > 1 {
 		named := r.WithKind(ctx, args)
 		if len(named) > 1 {
@@ -48,18 +79,13 @@ func (r *Resolver) OnePod(ctx context.Context, args []string, container *string)
 	return pod, nil
 }
 
-// OneWorkload is like oneObject, but also finds the Compose services that share a deployment, and chooses their container.
+// OneWorkload is like oneObject, but also chooses the container of a Compose service that shares a deployment.
 func (r *Resolver) OneWorkload(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
-	key, err := r.OneObject(ctx, args)
-	named := client.KeyOf(key)
-	if err != nil { // it may be PROJECT/SERVICE
-		named, _ = kinds.Catalog().ParseKey("deployment/" + strings.Join(args, "/"))
+	key, err := r.exactObject(ctx, args)
+	shared, own := r.hostOf(ctx, args, key, err)
+	if kinds.Catalog().Table(key.GetKind()).Children != "" {
+		shared, own = compose.SharedPod(ctx, r.conn.Peer(), client.KeyOf(key))
 	}
-	if kinds.Catalog().Table(named.Kind).Children == "" {
-		return key, err
-	}
-
-	shared, own := compose.SharedPod(ctx, r.conn.Peer(), named)
 	if own == "" {
 		return key, err
 	}
@@ -67,10 +93,10 @@ func (r *Resolver) OneWorkload(ctx context.Context, args []string, container *st
 	return client.KeyTo(shared), nil
 }
 
-// AnyObject is like oneObject, but without arguments it returns an empty key, which means all objects.
+// AnyObject is like oneObject, but without arguments its key has no name, which means all objects of [Resolver.Namespace].
 func (r *Resolver) AnyObject(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) == 0 {
-		return &apiv1.Key{}, nil
+		return &apiv1.Key{Namespace: r.Namespace()}, nil
 	}
 	return r.OneObject(ctx, args)
 }
@@ -79,7 +105,7 @@ func (r *Resolver) AnyObject(ctx context.Context, args []string) (*apiv1.Key, er
 func (r *Resolver) SomeObjects(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) == 1 {
 		if k, ok := r.Kind(ctx, args[0]); ok {
-			return &apiv1.Key{Kind: k.Name}, nil
+			return &apiv1.Key{Kind: k.Name, Namespace: r.NamespaceOf(k)}, nil
 		}
 	}
 	return r.AnyObject(ctx, args)
@@ -90,11 +116,9 @@ func (r *Resolver) WithKind(ctx context.Context, args []string) []string {
 	if len(args) < 2 || strings.Contains(args[0], "/") {
 		return args
 	}
-	k, ok := r.Kind(ctx, args[0])
+	k, ok := r.kindOrCounterpart(ctx, args[0])
 	if !ok {
-		if k, ok, _ = r.Known(ctx).Counterpart(args[0]); !ok {
-			return args
-		}
+		return args
 	}
 	var named []string
 	for _, name := range args[1:] {
@@ -102,7 +126,7 @@ func (r *Resolver) WithKind(ctx context.Context, args []string) []string {
 		if _, ok := r.Kind(ctx, word); full && ok {
 			return args
 		}
-		named = append(named, strings.ToLower(k.Name)+"/"+name)
+		named = append(named, r.fullName(k, name))
 	}
 	return named
 }

@@ -31,7 +31,7 @@ func AlertCommand(c *command.Parts) *cobra.Command {
 
 // findAlert returns the alert that a person has named.
 func findAlert(ctx context.Context, c *command.Parts, name string) (*apiv1.Object, error) {
-	key, err := c.Keys.OneObject(ctx, []string{"alert/" + strings.TrimPrefix(name, "alert/")})
+	key, err := c.Keys.OfKind(ctx, "Alert", name)
 	if err != nil {
 		return nil, err
 	}

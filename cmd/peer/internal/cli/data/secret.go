@@ -26,7 +26,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 			case len(args) > want, cmd.Name() == "set" && strings.Contains(args[1], "="):
 				return fmt.Errorf("write %s; a value is never an argument", cmd.UseLine())
 			}
-			key, err := c.Keys.OneObject(cmd.Context(), []string{"secret/" + strings.TrimPrefix(args[0], "secret/")})
+			key, err := c.Keys.OfKind(cmd.Context(), "Secret", args[0])
 			if err != nil {
 				return err
 			}

@@ -47,7 +47,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 			if len(args) != strings.Count(use, " ") {
 				return fmt.Errorf("write %s, as in `peer volume %s`", cmd.UseLine(), example)
 			}
-			key, err := c.Keys.OneObject(cmd.Context(), []string{"volume/" + strings.TrimPrefix(args[0], "volume/")})
+			key, err := c.Keys.OfKind(cmd.Context(), "Volume", args[0])
 			if err != nil {
 				return err
 			}

@@ -21,7 +21,7 @@ import (
 
 // GetCommand returns `peer get`.
 func GetCommand(c *command.Parts) *cobra.Command {
-	var namespace, output, at string
+	var output, at string
 	var labels []string
 	var follow bool
 	var authors api.Authors
@@ -31,7 +31,7 @@ func GetCommand(c *command.Parts) *cobra.Command {
 		Args:              command.ObjectArgs(0, 2),
 		ValidArgsFunction: c.Complete.GetArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req, err := getRequest(cmd.Context(), c.Keys, args, namespace)
+			req, err := getRequest(cmd.Context(), c.Keys, args)
 			if err != nil {
 				return err
 			}
@@ -74,7 +74,6 @@ func GetCommand(c *command.Parts) *cobra.Command {
 			return printObjects(c.Term, got, output, req.GetName() != "")
 		},
 	}
-	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "only this namespace")
 	cmd.Flags().StringVarP(&output, "output", "o", "", "json, yaml, wide or name")
 	cmd.Flags().StringVar(&at, "at", "", "the object at revision `REV`, or at a time as in 2006-01-02 or 2006-01-02T15:04:05Z")
 	cmd.Flags().StringSliceVarP(&labels, "label", "l", nil, "only objects with this label, `KEY=VALUE`; may be repeated")
@@ -119,22 +118,22 @@ func labelled(list []*apiv1.Object, labels []string) ([]*apiv1.Object, error) {
 }
 
 // getRequest parses the arguments: nothing, KIND, OBJ, or KIND NAME.
-func getRequest(ctx context.Context, r *command.Resolver, args []string, namespace string) (*apiv1.GetRequest, error) {
-	req := &apiv1.GetRequest{Namespace: namespace}
+func getRequest(ctx context.Context, r *command.Resolver, args []string) (*apiv1.GetRequest, error) {
+	req := &apiv1.GetRequest{Namespace: r.Namespace()}
 	if len(args) == 0 || len(args) == 1 && args[0] == "all" { // "all" is a habit from other tools
 		return req, nil
 	}
 	key, err := r.SomeObjects(ctx, args)
+	if conflict := (*command.NamespaceConflict)(nil); errors.As(err, &conflict) { // here, -n has always won
+		key, err = &apiv1.Key{Kind: conflict.Key.Kind, Namespace: conflict.Given, Name: conflict.Key.Name}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	if name, rev, asked := strings.Cut(key.GetName(), "@"); asked {
 		return nil, fmt.Errorf("use --at for an earlier revision: peer get %s --at %s", client.KeyOf(&apiv1.Key{Kind: key.GetKind(), Namespace: key.GetNamespace(), Name: name}), rev)
 	}
-	req.Kind, req.Name = key.GetKind(), key.GetName()
-	if namespace == "" {
-		req.Namespace = key.GetNamespace()
-	}
+	req.Kind, req.Namespace, req.Name = key.GetKind(), key.GetNamespace(), key.GetName()
 	return req, nil
 }
 
@@ -154,8 +153,9 @@ func getCounterpart(
 	case instead != "":
 		return nil, errors.New(all.Unknown(word))
 	}
-	if kind := nearestKind(all, word); kind != "" && !strings.Contains(word, "/") {
-		return nil, api.Errorf(api.NotFound, "%q is neither a workload nor a kind; did you mean `peer get %s`?", word, kind)
+	missing := api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
+	if kind := nearestKind(all, word); kind != "" && !strings.Contains(word, "/") && r.DidYouMean(ctx, missing) == "" {
+		return nil, fmt.Errorf("%q is neither a workload nor a kind; did you mean `peer get %s`?", word, kind)
 	}
 	return nil, none
 }

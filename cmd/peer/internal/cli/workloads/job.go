@@ -2,7 +2,6 @@ package workloads
 
 import (
 	"context"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +21,7 @@ func JobCommand(c *command.Parts) *cobra.Command {
 			Use: name + " JOB", Short: short, Example: "  peer job " + name + " report" + flags, Args: command.ExactArgs(1, "one job"),
 		}
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
-			key, err := c.Keys.OneObject(cmd.Context(), []string{"job/" + strings.TrimPrefix(args[0], "job/")})
+			key, err := c.Keys.OfKind(cmd.Context(), "Job", args[0])
 			if err != nil {
 				return err
 			}

@@ -99,16 +99,16 @@ func sayNone(t *terminal.Terminal, key *apiv1.Key, o *apiv1.Object) {
 // rollKey parses the name of a deployment. Unlike elsewhere, a bare name is a deployment and not a pod.
 func rollKey(ctx context.Context, r *command.Resolver, s string) (*apiv1.Key, error) {
 	if !strings.Contains(s, "/") {
-		s = "deployment/" + s
+		return r.OfKind(ctx, "Deployment", s)
 	}
-	key, err := r.ParseKey(ctx, s)
+	key, err := r.OneObject(ctx, []string{s})
 	if err != nil {
 		return nil, err
 	}
-	if _, ok := kinds.Catalog().FieldOf(key.Kind, deployment.FieldPercent); !ok {
+	if _, ok := kinds.Catalog().FieldOf(key.GetKind(), deployment.FieldPercent); !ok {
 		return nil, api.Errorf(api.Invalid, "%s is not a Deployment, and only those can be rolled", s)
 	}
-	return client.KeyTo(key), nil
+	return key, nil
 }
 
 // rollEdit returns the edit for an argument of `peer roll`, and its note.

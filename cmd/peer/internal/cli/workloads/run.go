@@ -1,7 +1,6 @@
 package workloads
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,8 +19,8 @@ const appContainer = "app"
 
 // podFlags holds the flags of `peer run`.
 type podFlags struct {
-	image, namespace, cpu, memory, restart, note string
-	ports, env, require                          []string
+	image, cpu, memory, restart, note string
+	ports, env, require               []string
 }
 
 // RunCommand returns `peer run`.
@@ -37,7 +36,7 @@ func RunCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			key := api.Key{Kind: "Pod", Namespace: cmp.Or(f.namespace, api.DefaultNamespace), Name: args[0]}
+			key := api.Key{Kind: "Pod", Namespace: c.Keys.NamespaceOfNames(), Name: args[0]}
 			return c.Change(cmd.Context(), f.note, &apiv1.Edit{
 				Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: client.KeyTo(key), Fields: fields, MustNotExist: true,
 			})
@@ -69,7 +68,6 @@ func (f *podFlags) checkArgs(cmd *cobra.Command, args []string) error {
 func (f *podFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.image, "image", "", "the image, with a tag or a digest (required)")
-	flags.StringVarP(&f.namespace, "namespace", "n", "", "the pod's namespace")
 	flags.StringVar(&f.cpu, "cpu", "", "cores, as reservation and limit: 500m, 2")
 	flags.StringVar(&f.memory, "memory", "", "memory, as reservation and limit: 64Mi")
 	flags.StringVar(&f.restart, "restart", "", "when to restart the container: always, on-failure or never")
