@@ -21,7 +21,8 @@ import (
 func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResponse, error) {
 	key := api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
 	single := req.GetAt() == "" && key.Name != ""
-	if single {
+	cached := single && !req.GetUrls()
+	if cached {
 		if known, ok := s.answers.Of(s.cfg.Driver.Version(), key); ok {
 			return known, nil
 		}
@@ -42,15 +43,23 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 	out := &apiv1.GetResponse{}
 	var keys []api.Key
 	var version uint64
+	var urls *present.URLs
 	err := sources.Read(s.read).InSlices(ctx, sources.LongRead{
 		Begin: func(c *peer.Core) int {
 			out.View, out.Objects = sources.View(c), nil
 			keys, version = selected(c, key, req.GetParent()), s.cfg.Driver.Version()
+			if req.GetUrls() {
+				urls = present.NewURLs(c, key.Namespace)
+			}
 			return len(keys)
 		},
 		Step: func(c *peer.Core, i int) {
 			if seen, ok := c.See(keys[i]); ok {
-				out.Objects = append(out.Objects, present.Object(seen, paths...))
+				o := present.Object(seen, paths...)
+				if urls != nil {
+					o.Urls = urls.Of(seen.Object)
+				}
+				out.Objects = append(out.Objects, o)
 			}
 		},
 		After: func(c *peer.Core, done bool) *api.Error {
@@ -60,7 +69,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 			return nil
 		},
 	})
-	if err == nil && single {
+	if err == nil && cached {
 		s.answers.Keep(version, key, out)
 	}
 	return out, err
@@ -124,7 +133,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 			return nil, err
 		}
 	}
-	out, err := s.readStatus(ctx, key)
+	out, err := s.readStatus(ctx, req)
 	if err != nil {
 		return nil, err
 	}

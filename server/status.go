@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/server/internal/present"
@@ -18,6 +19,7 @@ import (
 // statusRead collects the core's part of an answer to Status. It takes a step for the state of each object and then, if it lists
 // problems, another one for those.
 type statusRead struct {
+	req           *apiv1.StatusRequest
 	of            api.Key
 	listsProblems bool
 	explainer     *explain.Explainer
@@ -27,8 +29,9 @@ type statusRead struct {
 	out  *apiv1.StatusResponse
 }
 
-func (s *Server) readStatus(ctx context.Context, key api.Key) (*apiv1.StatusResponse, error) {
-	r := &statusRead{of: key, listsProblems: key.Kind == "" && key.Name == "" && !s.forMachines}
+func (s *Server) readStatus(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
+	key := wire.KeyOf(req.GetKey())
+	r := &statusRead{req: req, of: key, listsProblems: key.Kind == "" && key.Name == "" && !s.forMachines}
 	begin := func(c *peer.Core) int {
 		r.explainer, r.keys = s.inspector.Explainer(ctx, c), selected(c, key, "")
 		r.explainer.Expect(len(r.keys))
@@ -54,14 +57,23 @@ func (r *statusRead) step(_ *peer.Core, i int) {
 		return
 	}
 
-	state, found := present.State(seen), r.explainer.Findings(key)
+	r.seen = append(r.seen, seen)
+	found := r.explainer.Findings(key)
+	if r.req.GetOmitObjects() {
+		return
+	}
+
+	state := present.State(seen)
 	state.Findings, state.Severity = present.Findings(found), finding.Worst(found).String()
-	r.seen, r.out.Objects = append(r.seen, seen), append(r.out.Objects, state)
+	r.out.Objects = append(r.out.Objects, state)
 }
 
 func (r *statusRead) finish(c *peer.Core, done bool) *api.Error {
 	if done && r.of.Name != "" && len(r.seen) == 0 {
 		return inspect.NoSuch(c, r.of)
+	}
+	if done && r.req.GetApps() {
+		r.out.Apps = r.apps(c)
 	}
 	if !done || !r.listsProblems {
 		return nil
@@ -77,4 +89,22 @@ func (r *statusRead) finish(c *peer.Core, done bool) *api.Error {
 	isRemark := func(p explain.Problem) bool { return p.Severity < finding.Warning && !p.Intended }
 	r.out.Problems = present.Problems(c, slices.DeleteFunc(explain.Problems(r.explainer, r.seen), isRemark))
 	return nil
+}
+
+func (r *statusRead) apps(c *peer.Core) []*apiv1.Summary {
+	urls := present.NewURLs(c, r.of.Namespace)
+	if r.of.Name == "" {
+		return present.Apps(r.explainer, urls, r.seen)
+	}
+
+	named := r.seen[0]
+	var pods []engine.Seen
+	if key := named.Object.Key; named.Kind.Table.Children != "" {
+		for _, child := range selected(c, api.Key{Kind: "Pod", Namespace: key.Namespace}, key.String()) {
+			if pod, ok := r.explainer.See(child); ok {
+				pods = append(pods, pod)
+			}
+		}
+	}
+	return []*apiv1.Summary{present.Summary(r.explainer, urls, named, pods)}
 }

@@ -110,7 +110,7 @@ func serverRules() []Rule {
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "server/internal/present", Own: []string{
 			"api", "api/v1", "crdt", "internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/finding",
-			"internal/diagnose/observe", "kinds/pod",
+			"internal/diagnose/observe", "kinds/pod", "kinds/selector", "kinds/service", "kinds/site",
 			"internal/machine/sources", "internal/spec/revisions", "internal/spec/wire", "lifecycle", "peer", "peer/engine",
 			"peer/replica",
 		}},

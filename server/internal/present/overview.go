@@ -15,8 +15,8 @@ func Overview(c *peer.Core, x *explain.Examination) *apiv1.OverviewResponse {
 	problems := withEffects(Problems(c, explain.Problems(x.Explainer, x.Seen)))
 	shown := min(len(problems), maxProblems)
 	out := &apiv1.OverviewResponse{
-		View: sources.View(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
-		Problems: problems[:shown],
+		View: sources.View(c), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
+		Objects: summaries(x.Explainer, NewURLs(c, ""), x.Seen, maxNamedPods), Problems: problems[:shown],
 	}
 	for _, m := range c.Members() {
 		out.Machines = append(out.Machines, Machine(c, m))

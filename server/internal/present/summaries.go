@@ -1,10 +1,12 @@
 package present
 
 import (
+	"math"
 	"slices"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/wire"
@@ -19,8 +21,21 @@ const (
 	maxNamedPods = 24
 )
 
-// summaries returns the summaries of some objects, sorted. The pods of a workload are folded into its summary.
-func summaries(e *explain.Explainer, all []engine.Seen) (list []*apiv1.Summary) {
+// Apps returns the summaries of the deployments, jobs and single pods among some objects.
+func Apps(e *explain.Explainer, urls *URLs, all []engine.Seen) []*apiv1.Summary {
+	return summaries(e, urls, slices.DeleteFunc(slices.Clone(all), func(s engine.Seen) bool { return !isApp(s) }), maxNamedPods)
+}
+
+// Summary returns the summary of one object, which names all its pods.
+func Summary(e *explain.Explainer, urls *URLs, s engine.Seen, pods []engine.Seen) *apiv1.Summary {
+	return summaries(e, urls, append([]engine.Seen{s}, pods...), math.MaxUint32)[0]
+}
+
+func isApp(s engine.Seen) bool { return s.Kind.Table.HasContainers || s.Kind.Table.Children != "" }
+
+// summaries returns the summaries of some objects, sorted. The pods of a workload are folded into its summary, in groups that
+// name at most maxNamed each.
+func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uint32) (list []*apiv1.Summary) {
 	byKey, singles := map[api.Key]*apiv1.Summary{}, map[string]int{}
 	var pods []engine.Seen
 	for _, s := range all {
@@ -49,10 +64,15 @@ func summaries(e *explain.Explainer, all []engine.Seen) (list []*apiv1.Summary) 
 		default:
 			owner = byKey[rest]
 		}
-		addPod(e, owner, s)
+		addPod(e, owner, s, maxNamed)
 	}
 
-	for _, summary := range byKey {
+	for key, summary := range byKey {
+		if key.Name == "" {
+			summary.State = stateOfPods(summary)
+		} else if s, ok := e.See(key); ok {
+			summary.State, summary.Urls = stateOf(s, summary), urls.Of(s.Object)
+		}
 		list = append(list, summary)
 	}
 	slices.SortFunc(list, func(a, b *apiv1.Summary) int {
@@ -64,18 +84,24 @@ func summaries(e *explain.Explainer, all []engine.Seen) (list []*apiv1.Summary) 
 func summaryOf(e *explain.Explainer, s engine.Seen) *apiv1.Summary {
 	o, table := Object(s), s.Kind.Table
 	o.Phase = observedPhase(e, s)
+	out := &apiv1.Summary{Object: o, Severity: severityOf(e, s)}
 
 	switch {
 	case table.HoldsValues:
 		o.Fields, o.Status = nil, nil
-	case table.HasContainers || table.Children != "":
+	case isApp(s):
+		out.Wanted = uint32(api.Fields(o.Status).Int("status.replicas"))
 		keep := slices.Clone(table.Columns)
 		for _, name := range api.Fields(o.Fields).Keys("spec.containers") {
-			keep = append(keep, api.Join("spec", "containers", name, "image"))
+			path := api.Join("spec", "containers", name, "image")
+			keep = append(keep, path)
+			if image := api.Fields(o.Fields).String(path); !slices.Contains(out.Images, image) {
+				out.Images = append(out.Images, image)
+			}
 		}
 		o.Fields, o.Status = only(o.Fields, keep), only(o.Status, keep)
 	}
-	return &apiv1.Summary{Object: o, Severity: severityOf(e, s)}
+	return out
 }
 
 func only(fields map[string]string, paths []string) map[string]string {
@@ -99,7 +125,7 @@ func observedPhase(e *explain.Explainer, s engine.Seen) string {
 }
 
 // addPod counts a pod in the group of its state.
-func addPod(e *explain.Explainer, to *apiv1.Summary, s engine.Seen) {
+func addPod(e *explain.Explainer, to *apiv1.Summary, s engine.Seen, maxNamed uint32) {
 	verdict, phase, severity := string(s.Eval.Verdict), observedPhase(e, s), severityOf(e, s)
 	revision := s.Object.Fields.Int("spec.parent.revision")
 	i := slices.IndexFunc(to.Pods, func(g *apiv1.PodGroup) bool {
@@ -111,12 +137,21 @@ func addPod(e *explain.Explainer, to *apiv1.Summary, s engine.Seen) {
 
 	group := to.Pods[i]
 	group.Count++
-	if group.Count > maxNamedPods {
+	if isReady(s) {
+		to.Ready++
+	}
+	if to.GetObject().GetKey().GetKind() == s.Object.Key.Kind && s.Eval.Goal != api.TargetStopped && phase != "completed" {
+		to.Wanted++ // a single pod
+	}
+	if group.Count > maxNamed {
 		return
 	}
 
 	status := s.Object.Status()
-	pod := &apiv1.GroupedPod{Name: s.Object.Key.Name, Machine: status.String("status.machine")}
+	pod := &apiv1.GroupedPod{Name: s.Object.Key.Name, Machine: status.String("status.machine"), Address: status.String("status.address")}
+	if s.Folded != nil {
+		pod.CreatedMs = crdt.Millis(s.Folded.Began())
+	}
 	for _, name := range status.Keys("status.containers") {
 		pod.Restarts += status.Int(api.Join("status", "containers", name, "restarts"))
 	}

@@ -1,0 +1,110 @@
+package present
+
+import (
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine"
+)
+
+// stateOf returns an object's state in plain words, without the names of steps. Its summary must have its pods.
+func stateOf(s engine.Seen, sum *apiv1.Summary) string {
+	phase := sum.GetObject().GetPhase()
+	namesStep := slices.ContainsFunc(s.Eval.Steps, func(st lifecycle.StepState) bool { return strings.HasPrefix(phase+" ", st.Step+" ") })
+	switch {
+	case s.Object.Deleted || s.Eval.Silent != "":
+		return phase
+	case s.Eval.Verdict == lifecycle.Converged:
+		return convergedState(s, sum)
+	case !namesStep && s.Eval.Verdict == lifecycle.Blocked: // the kind has its own words, such as "rolled back"
+		return phase
+	case isApp(s):
+		return unsettledState(s, sum)
+	case namesStep && s.Eval.Verdict == lifecycle.Progressing:
+		return string(s.Eval.Verdict)
+	}
+	return phase
+}
+
+func convergedState(s engine.Seen, sum *apiv1.Summary) string {
+	state, kind := sum.GetObject().GetPhase(), s.Object.Key.Kind
+	isAwake := func(g *apiv1.PodGroup) bool { return g.GetPhase() != "asleep" }
+	switch {
+	case kind == "Job" && s.Object.Status().String("status.last") == "running":
+		state = "running"
+	case kind == "Job" && s.Object.Fields.Has("spec.schedule"):
+		state = "scheduled"
+	case kind != "Deployment":
+	case sum.GetWanted() == 0:
+		state = api.TargetStopped
+	case len(sum.GetPods()) > 0 && !slices.ContainsFunc(sum.GetPods(), isAwake):
+		state = "asleep"
+	case s.Object.Fields.Bool("lifecycle.paused"):
+		state = "paused"
+	}
+
+	switch severity := sum.GetSeverity(); {
+	case severity == finding.Critical.String() && kind == "Job":
+		return "failing"
+	case severity == finding.Critical.String():
+		return "not serving"
+	case severity == finding.Warning.String():
+		return state + " with warning"
+	}
+	return state
+}
+
+// unsettledState returns the state of an app that has not converged.
+func unsettledState(s engine.Seen, sum *apiv1.Summary) string {
+	isTroubled := s.Eval.Verdict != lifecycle.Progressing || slices.ContainsFunc(sum.GetPods(), inTrouble)
+	switch {
+	case s.Eval.Goal == api.TargetStopped:
+		return "stopping"
+	case isTroubled && sum.GetReady() > 0:
+		return "degraded"
+	case s.Eval.Verdict == lifecycle.Blocked:
+		return "blocked"
+	case isTroubled:
+		return "failing"
+	case s.Object.Key.Kind == "Job":
+		return "running"
+	case sum.GetReady() > 0 && sum.GetObject().GetRev() != "1":
+		return "updating"
+	}
+	return "starting"
+}
+
+// stateOfPods returns one state for the many single pods of a namespace.
+func stateOfPods(sum *apiv1.Summary) string {
+	switch {
+	case slices.ContainsFunc(sum.GetPods(), inTrouble):
+		return "degraded"
+	case sum.GetWanted() == 0:
+		return api.TargetStopped
+	case sum.GetReady() < sum.GetWanted():
+		return "starting"
+	}
+	return api.TargetReady
+}
+
+func inTrouble(g *apiv1.PodGroup) bool {
+	return g.GetVerdict() != string(lifecycle.Converged) && g.GetVerdict() != string(lifecycle.Progressing)
+}
+
+// isReady reports whether a pod runs and has passed its probes, on a machine that answers.
+func isReady(s engine.Seen) bool {
+	if running, _ := s.Object.Field("status.running"); running != "true" || s.Object.Deleted || s.Eval.Silent != "" {
+		return false
+	}
+	if s.Eval.Verdict == lifecycle.Converged {
+		return true
+	}
+
+	entry := pod.Entry(s.Object, s.Kind.Graph)
+	return entry.Serving || entry.Outdated
+}

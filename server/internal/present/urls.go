@@ -1,0 +1,235 @@
+package present
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/kinds/service"
+	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+)
+
+// URLs finds where clients outside the cluster reach objects. An object's URLs follow from its own namespace and from the
+// machines, so whoever may read the object may read them. Use it only between two turns of the core.
+type URLs struct {
+	core *peer.Core
+	// machines names those that answer, this one first.
+	machines []string
+	// byKey holds the URLs of sites, and of the services and deployments to which sites and pools lead.
+	byKey map[api.Key][]string
+	// services holds those with URLs, by namespace.
+	services map[string][]exposedService
+}
+
+type exposedService struct {
+	key    api.Key
+	labels map[string]string
+}
+
+// NewURLs reads the sites and services of a namespace, or with "" of all.
+func NewURLs(c *peer.Core, namespace string) *URLs {
+	u := &URLs{core: c, machines: []string{c.Self().Name}, byKey: map[api.Key][]string{}, services: map[string][]exposedService{}}
+	for _, m := range c.Members() {
+		if m.Alive && m.Name != c.Self().Name {
+			u.machines = append(u.machines, m.Name)
+		}
+	}
+
+	within := func(o lifecycle.Outline) bool { return namespace == "" || o.Key.Namespace == namespace }
+	for o := range lifecycle.Find(c.Cluster(nil), "Site", within) {
+		if !o.Deleted && !site.IsInternal(o.Fields) {
+			u.addSite(o)
+		}
+	}
+	for o := range lifecycle.Find(c.Cluster(nil), "Service", within) {
+		if !o.Deleted {
+			u.addService(o)
+		}
+	}
+	return u
+}
+
+// Of returns an object's URLs: those of sites, of pools, and of host ports. Entries without a scheme come last.
+func (u *URLs) Of(o *lifecycle.Object) []string {
+	all := slices.Clone(u.byKey[o.Key])
+	if o.Key.Kind == "Deployment" || o.Key.Kind == "Pod" {
+		for _, s := range u.services[o.Key.Namespace] {
+			if s.selects(o) {
+				all = append(all, u.byKey[s.key]...)
+			}
+		}
+		all = append(all, u.atMachines(o)...)
+	}
+
+	var links, others []string
+	for i, url := range all {
+		switch {
+		case slices.Contains(all[:i], url):
+		case strings.Contains(url, "://"):
+			links = append(links, url)
+		default:
+			others = append(others, url)
+		}
+	}
+	return append(links, others...)
+}
+
+func (s exposedService) selects(o *lifecycle.Object) bool {
+	for name, value := range s.labels { // the order has no effect
+		if o.Fields[api.Child("spec.labels", name)] != api.Str(value) {
+			return false
+		}
+	}
+	return len(s.labels) > 0
+}
+
+func (u *URLs) addSite(o *lifecycle.Object) {
+	origins := u.origins(o)
+	atRoot := map[api.Key]bool{} // their other paths say nothing new
+	for _, route := range site.Routes(o.Fields) {
+		reached := []api.Key{o.Key}
+		for name, weight := range route.Weights { // the order has no effect
+			if weight > 0 {
+				reached = append(reached, u.backend(o.Key.Namespace, name))
+			}
+		}
+
+		for _, key := range reached {
+			if atRoot[key] {
+				continue
+			}
+			atRoot[key] = route.Path == "/"
+			for _, origin := range origins {
+				u.byKey[key] = append(u.byKey[key], origin+route.Path)
+			}
+		}
+	}
+}
+
+// backend returns the object that a route names. A service wins over a deployment.
+func (u *URLs) backend(namespace, name string) api.Key {
+	key := api.Key{Kind: "Service", Namespace: namespace, Name: name}
+	if o, ok := u.core.Cluster(nil).Object(key); !ok || o.Deleted {
+		key.Kind = "Deployment"
+	}
+	return key
+}
+
+// origins returns the schemes and hosts of a site. One without host names answers at any address that leads to it.
+func (u *URLs) origins(o *lifecycle.Object) (list []string) {
+	scheme := "http"
+	if site.Secret(o.Key, o.Fields).Name != "" || o.Fields.Bool("spec.tls.passthrough") {
+		scheme = "https"
+	}
+	if canonical := o.Fields.String("spec.canonicalHost"); canonical != "" {
+		return []string{scheme + "://" + canonical}
+	}
+
+	for _, host := range o.Fields.Strings("spec.hosts") {
+		if !strings.HasPrefix(host, "*.") {
+			host = scheme + "://" + host
+		}
+		list = append(list, host)
+	}
+	if len(list) > 0 {
+		return list
+	}
+
+	addresses := poolAddresses(o)
+	if len(addresses) == 0 {
+		addresses = u.entrance(o.Key.Namespace)
+	}
+	for _, a := range addresses {
+		list = append(list, origin(scheme, netip.AddrPortFrom(a, defaultPort(scheme))))
+	}
+	return list
+}
+
+func (u *URLs) addService(o *lifecycle.Object) {
+	spec := service.Entry(o)
+	for _, a := range poolAddresses(o) {
+		for _, p := range spec.Ports {
+			scheme := cmp.Or(schemeOf(p.Name, p.Port), schemeOf(p.Name, p.Target))
+			if p.Protocol == "udp" {
+				scheme = ""
+			}
+			u.byKey[o.Key] = append(u.byKey[o.Key], portURL(scheme, a, p.Port))
+		}
+	}
+	if len(u.byKey[o.Key]) > 0 {
+		u.services[o.Key.Namespace] = append(u.services[o.Key.Namespace], exposedService{o.Key, spec.Select})
+	}
+}
+
+// poolAddresses returns an object's addresses from its pool, IPv4 first.
+func poolAddresses(o *lifecycle.Object) []netip.Addr {
+	_, addresses := service.PoolOf(o)
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	return addresses
+}
+
+// atMachines returns the URLs of the host ports of a pod or deployment. It leaves out ranges.
+func (u *URLs) atMachines(o *lifecycle.Object) (list []string) {
+	if !pod.HasHostPorts(o.Fields) {
+		return nil
+	}
+
+	addresses := u.placed(o)
+	if o.Fields.Bool("spec.network.publish") {
+		addresses = u.entrance(o.Key.Namespace)
+	}
+	for _, p := range pod.HostPorts(o.Fields) {
+		if p.Name == "" {
+			continue
+		}
+		for _, a := range addresses {
+			list = append(list, portURL(cmp.Or(schemeOf(p.Name, p.Pod), schemeOf(p.Name, p.Host)), a, p.Host))
+		}
+	}
+	return list
+}
+
+// placed returns the addresses of the machines of a pod, or of the first pods of a deployment.
+func (u *URLs) placed(o *lifecycle.Object) []netip.Addr {
+	status := o.Status()
+	list := u.addressOf(status.String("status.machine"))
+	for _, slot := range status.Keys("status.slots") {
+		key := api.Key{Kind: "Pod", Namespace: o.Key.Namespace, Name: status.String(api.Join("status", "slots", slot, "pod"))}
+		if p, ok := u.core.Cluster(nil).Object(key); ok && !p.Deleted {
+			list = append(list, u.addressOf(p.Status().String("status.machine"))...)
+		}
+	}
+	return list
+}
+
+// entrance returns the address of one machine that serves a namespace, if there is any.
+func (u *URLs) entrance(namespace string) []netip.Addr {
+	cluster := u.core.Cluster(nil)
+	allowed := selector.Of(cluster, namespace)
+	for _, name := range u.machines {
+		if found := u.addressOf(name); len(found) > 0 && allowed.SharesSecrets(cluster, name) {
+			return found
+		}
+	}
+	return nil
+}
+
+// addressOf returns the address of a machine, or none if it is silent.
+func (u *URLs) addressOf(machine string) []netip.Addr {
+	o, ok := u.core.Cluster(nil).Object(api.Key{Kind: "Machine", Name: machine})
+	if !ok || !slices.Contains(u.machines, machine) {
+		return nil
+	}
+
+	a, err := netip.ParseAddr(o.Select("status.address").String("status.address"))
+	if err != nil {
+		return nil
+	}
+	return []netip.Addr{a.Unmap()}
+}
