@@ -56,6 +56,7 @@ type historyRead struct {
 	authors api.Authors
 
 	keys    []api.Key
+	trials  present.Trials
 	pending []objectHistory // read, and not yet among the entries
 	entries []*apiv1.HistoryEntry
 }
@@ -64,25 +65,35 @@ type objectHistory struct {
 	key          api.Key
 	incarnations []*crdt.Object
 	verdict      []*apiv1.HistoryEntry
+	failures     present.Failures // of the incarnation that exists
 }
 
 func (r *historyRead) begin(c *peer.Core) int {
 	r.keys, r.entries = []api.Key{wire.KeyOf(r.req.GetKey())}, nil
-	if r.keys[0].Name == "" {
-		r.keys = c.Keys()
+	if of := r.keys[0]; of.Name == "" {
+		isOutside := func(key api.Key) bool {
+			return of.Namespace != "" && key.Namespace != of.Namespace && !r.req.GetAudit()
+		}
+		r.keys = slices.DeleteFunc(slices.Clone(c.Keys()), isOutside)
 	}
+	r.trials = present.RecentTrials(c)
 	return len(r.keys)
 }
 
 func (r *historyRead) step(c *peer.Core, i int) {
 	key := r.keys[i]
-	r.pending = append(r.pending, objectHistory{key, c.Incarnations(key), present.Verdict(c, key, r.req, r.authors)})
+	r.pending = append(r.pending, objectHistory{key, c.Incarnations(key), present.Verdict(c, key, r.req, r.authors), r.trials.Failures(c, key)})
 }
 
 func (r *historyRead) convert() error {
 	for _, h := range r.pending {
 		for _, o := range h.incarnations {
-			r.entries = append(r.entries, present.History(h.key, o, r.req, r.authors)...)
+			for _, e := range present.History(h.key, o, r.req, r.authors) {
+				if !o.Deleted() {
+					e.Failure = h.failures[e.GetRev()]
+				}
+				r.entries = append(r.entries, e)
+			}
 		}
 		r.entries = append(r.entries, h.verdict...)
 	}

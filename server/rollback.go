@@ -3,12 +3,16 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strconv"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/present"
 )
 
 // Rollback restores an earlier spec of one object, or undoes a whole change set.
@@ -25,6 +29,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	out, err := s.changes.Write(ctx, req.GetAuthor(), cmp.Or(req.GetMessage(), change.Message), change.Edits, change.Mode)
 	if err == nil {
 		out.Warnings = append(out.Warnings, change.Warnings...)
+		s.nameRestored(ctx, out.Outcomes, change.Edits)
 	}
 	return out, err
 }
@@ -49,4 +54,25 @@ func rollbackOf(c *peer.Core, req *apiv1.RollbackRequest) (rollback.Change, *api
 // RollbackWithData restores the specs and the data from before a change set with snapshots, or only says what that would do.
 func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
 	return s.restorer.Restore(ctx, req)
+}
+
+// nameRestored adds to the outcomes of a rollback which revisions are back, and what that has changed.
+func (s *Server) nameRestored(ctx context.Context, outcomes []*apiv1.Outcome, edits []peer.Edit) {
+	for _, out := range outcomes {
+		key := wire.KeyOf(out.GetKey())
+		i := slices.IndexFunc(edits, func(e peer.Edit) bool { return e.Key == key && e.Restores > 0 })
+		if i < 0 || out.GetResult() == "unchanged" {
+			continue
+		}
+		out.Restored = strconv.FormatUint(edits[i].Restores, 10)
+
+		var o *crdt.Object
+		err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+			o, fault = newest(c, key)
+			return fault
+		})
+		if err == nil && out.GetResult() == "changed" { // the rollback is written, so an error only costs the details
+			out.Changes = present.Changes(o, out.GetChange())
+		}
+	}
 }

@@ -11,11 +11,12 @@
 package apiv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -489,7 +490,7 @@ type Outcome struct {
 	Change        string                 `protobuf:"bytes,4,opt,name=change,proto3" json:"change,omitempty"`
 	Result        string                 `protobuf:"bytes,5,opt,name=result,proto3" json:"result,omitempty"`     // created | changed | unchanged | deleted
 	Restored      string                 `protobuf:"bytes,6,opt,name=restored,proto3" json:"restored,omitempty"` // of a rollback: the revision whose spec is back
-	Diff          []*FieldDiff           `protobuf:"bytes,7,rep,name=diff,proto3" json:"diff,omitempty"`         // of a rollback: the fields that it changed
+	Changes       string                 `protobuf:"bytes,7,opt,name=changes,proto3" json:"changes,omitempty"`   // of a rollback: as in HistoryEntry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -566,11 +567,11 @@ func (x *Outcome) GetRestored() string {
 	return ""
 }
 
-func (x *Outcome) GetDiff() []*FieldDiff {
+func (x *Outcome) GetChanges() string {
 	if x != nil {
-		return x.Diff
+		return x.Changes
 	}
-	return nil
+	return ""
 }
 
 type ApplyResponse struct {
@@ -3471,7 +3472,7 @@ func (x *RoundTrip) GetEstimated() bool {
 
 type HistoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // no name: the whole cluster
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // no name: its namespace, or the whole cluster. Older peers, and the audit trail, ignore that namespace
 	By            []string               `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
 	NotBy         []string               `protobuf:"bytes,3,rep,name=not_by,json=notBy,proto3" json:"not_by,omitempty"`
 	SinceMs       int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
@@ -3571,7 +3572,8 @@ type HistoryEntry struct {
 	From          string `protobuf:"bytes,13,opt,name=from,proto3" json:"from,omitempty"`           // the caller's network address; empty for a socket on the machine
 	Via           string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`             // the machine that took the call; empty for root's changes, whose author names it
 	Snapshots     []*Key `protobuf:"bytes,15,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // the volumes whose data from before the change set was kept
-	Failure       string `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`     // why the revision failed; a deployment remembers only its last one that did
+	Failure       string `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`     // why the revision failed; known for the last one of a deployment, and for recent ones
+	Changes       string `protobuf:"bytes,17,opt,name=changes,proto3" json:"changes,omitempty"`     // what it did to the spec, in a few words for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3714,6 +3716,13 @@ func (x *HistoryEntry) GetSnapshots() []*Key {
 func (x *HistoryEntry) GetFailure() string {
 	if x != nil {
 		return x.Failure
+	}
+	return ""
+}
+
+func (x *HistoryEntry) GetChanges() string {
+	if x != nil {
+		return x.Changes
 	}
 	return ""
 }
@@ -4370,8 +4379,7 @@ type GroupedPod struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
 	Restarts      int64                  `protobuf:"varint,3,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	CreatedMs     int64                  `protobuf:"varint,5,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	CreatedMs     int64                  `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4425,13 +4433,6 @@ func (x *GroupedPod) GetRestarts() int64 {
 		return x.Restarts
 	}
 	return 0
-}
-
-func (x *GroupedPod) GetAddress() string {
-	if x != nil {
-		return x.Address
-	}
-	return ""
 }
 
 func (x *GroupedPod) GetCreatedMs() int64 {
@@ -10551,15 +10552,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x06author\x18\x03 \x01(\tR\x06author\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\bR\bsnapshot\x12\x1f\n" +
 	"\vno_snapshot\x18\x05 \x01(\bR\n" +
-	"noSnapshot\"\xc7\x01\n" +
+	"noSnapshot\"\xb5\x01\n" +
 	"\aOutcome\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
 	"\x03rev\x18\x03 \x01(\tR\x03rev\x12\x16\n" +
 	"\x06change\x18\x04 \x01(\tR\x06change\x12\x16\n" +
 	"\x06result\x18\x05 \x01(\tR\x06result\x12\x1a\n" +
-	"\brestored\x18\x06 \x01(\tR\brestored\x12*\n" +
-	"\x04diff\x18\a \x03(\v2\x16.starling.v1.FieldDiffR\x04diff\"\x8d\x02\n" +
+	"\brestored\x18\x06 \x01(\tR\brestored\x12\x18\n" +
+	"\achanges\x18\a \x01(\tR\achanges\"\x8d\x02\n" +
 	"\rApplyResponse\x12\x1d\n" +
 	"\n" +
 	"change_set\x18\x01 \x01(\tR\tchangeSet\x120\n" +
@@ -10835,7 +10836,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x06not_by\x18\x03 \x03(\tR\x05notBy\x12\x19\n" +
 	"\bsince_ms\x18\x04 \x01(\x03R\asinceMs\x12\x12\n" +
 	"\x04diff\x18\x05 \x01(\bR\x04diff\x12\x14\n" +
-	"\x05audit\x18\x06 \x01(\bR\x05audit\"\xc8\x03\n" +
+	"\x05audit\x18\x06 \x01(\bR\x05audit\"\xe2\x03\n" +
 	"\fHistoryEntry\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\tR\x03rev\x12\x16\n" +
@@ -10854,7 +10855,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x04from\x18\r \x01(\tR\x04from\x12\x10\n" +
 	"\x03via\x18\x0e \x01(\tR\x03via\x12.\n" +
 	"\tsnapshots\x18\x0f \x03(\v2\x10.starling.v1.KeyR\tsnapshots\x12\x18\n" +
-	"\afailure\x18\x10 \x01(\tR\afailure\"\x83\x01\n" +
+	"\afailure\x18\x10 \x01(\tR\afailure\x12\x18\n" +
+	"\achanges\x18\x11 \x01(\tR\achanges\"\x83\x01\n" +
 	"\x0fHistoryResponse\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.starling.v1.HistoryEntryR\aentries\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x14\n" +
@@ -10907,15 +10909,14 @@ const file_starling_proto_rawDesc = "" +
 	"\bseverity\x18\x03 \x01(\tR\bseverity\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\rR\x05count\x12-\n" +
-	"\x05first\x18\x06 \x03(\v2\x17.starling.v1.GroupedPodR\x05first\"\x8f\x01\n" +
+	"\x05first\x18\x06 \x03(\v2\x17.starling.v1.GroupedPodR\x05first\"u\n" +
 	"\n" +
 	"GroupedPod\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x1a\n" +
-	"\brestarts\x18\x03 \x01(\x03R\brestarts\x12\x18\n" +
-	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x1d\n" +
+	"\brestarts\x18\x03 \x01(\x03R\brestarts\x12\x1d\n" +
 	"\n" +
-	"created_ms\x18\x05 \x01(\x03R\tcreatedMs\"\xcd\x01\n" +
+	"created_ms\x18\x04 \x01(\x03R\tcreatedMs\"\xcd\x01\n" +
 	"\aProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12.\n" +
 	"\afinding\x18\x02 \x01(\v2\x14.starling.v1.FindingR\afinding\x12\x1a\n" +
@@ -11687,270 +11688,269 @@ var file_starling_proto_depIdxs = []int32{
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
-	9,   // 7: starling.v1.Outcome.diff:type_name -> starling.v1.FieldDiff
-	6,   // 8: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
-	2,   // 9: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	125, // 10: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	1,   // 11: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
-	9,   // 12: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
-	8,   // 13: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
-	10,  // 14: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
-	2,   // 15: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	125, // 16: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	1,   // 17: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
-	13,  // 18: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
-	14,  // 19: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
-	2,   // 20: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
-	18,  // 21: starling.v1.PlanLossResponse.losses:type_name -> starling.v1.Loss
-	2,   // 22: starling.v1.PlanLossResponse.view:type_name -> starling.v1.View
-	19,  // 23: starling.v1.Loss.statements:type_name -> starling.v1.LossStatement
-	1,   // 24: starling.v1.LossStatement.key:type_name -> starling.v1.Key
-	1,   // 25: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
-	1,   // 26: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
-	20,  // 27: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	125, // 28: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	6,   // 29: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
-	1,   // 30: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
-	7,   // 31: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
-	1,   // 32: starling.v1.Object.key:type_name -> starling.v1.Key
-	145, // 33: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	146, // 34: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	25,  // 35: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	24,  // 36: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
-	2,   // 37: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	24,  // 38: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	27,  // 39: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	94,  // 40: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
-	1,   // 41: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	28,  // 42: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
-	2,   // 43: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	31,  // 44: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	54,  // 45: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
-	51,  // 46: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
-	32,  // 47: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	147, // 48: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
-	1,   // 49: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	27,  // 50: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	34,  // 51: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	2,   // 52: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	36,  // 53: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	94,  // 54: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	94,  // 55: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	39,  // 56: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	42,  // 57: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
-	2,   // 58: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
-	1,   // 59: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	1,   // 60: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	9,   // 61: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	1,   // 62: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
-	44,  // 63: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	2,   // 64: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	1,   // 65: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	1,   // 66: starling.v1.Event.key:type_name -> starling.v1.Key
-	51,  // 67: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	54,  // 68: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	65,  // 69: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 70: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	24,  // 71: starling.v1.Summary.object:type_name -> starling.v1.Object
-	52,  // 72: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	53,  // 73: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	94,  // 74: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	54,  // 75: starling.v1.Problem.effects:type_name -> starling.v1.Problem
-	1,   // 76: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	148, // 77: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	58,  // 78: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	61,  // 79: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 80: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	61,  // 81: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 82: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	59,  // 83: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 84: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	149, // 85: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	65,  // 86: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 87: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 88: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 89: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 90: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	80,  // 91: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 92: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 93: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	83,  // 94: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 95: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	123, // 96: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	84,  // 97: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 98: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	88,  // 99: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	150, // 100: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 101: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 102: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 103: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 104: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	151, // 105: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	89,  // 106: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	92,  // 107: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	83,  // 108: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	56,  // 109: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	88,  // 110: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 111: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 112: starling.v1.Finding.object:type_name -> starling.v1.Key
-	152, // 113: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	96,  // 114: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	1,   // 115: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	94,  // 116: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	94,  // 117: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 118: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	153, // 119: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 120: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	101, // 121: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 122: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	154, // 123: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	155, // 124: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	156, // 125: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	104, // 126: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	157, // 127: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 128: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 129: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	158, // 130: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 131: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 132: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 133: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 134: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	123, // 135: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 136: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 137: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 138: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 139: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	1,   // 140: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 141: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	129, // 142: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	130, // 143: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	130, // 144: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	134, // 145: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 146: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	130, // 147: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	134, // 148: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 149: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 150: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	113, // 151: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 152: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 153: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 154: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	20,  // 155: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	21,  // 156: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 157: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	29,  // 158: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	33,  // 159: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	43,  // 160: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	46,  // 161: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	48,  // 162: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	49,  // 163: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	55,  // 164: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	57,  // 165: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	60,  // 166: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	63,  // 167: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	64,  // 168: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	67,  // 169: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	69,  // 170: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	71,  // 171: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	73,  // 172: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	131, // 173: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	132, // 174: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	135, // 175: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	137, // 176: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	75,  // 177: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	79,  // 178: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	76,  // 179: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	78,  // 180: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	82,  // 181: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	86,  // 182: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	90,  // 183: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	37,  // 184: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	40,  // 185: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	93,  // 186: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	95,  // 187: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	139, // 188: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	141, // 189: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	12,  // 190: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	108, // 191: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	106, // 192: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	100, // 193: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	103, // 194: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	75,  // 195: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	110, // 196: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	111, // 197: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	114, // 198: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	115, // 199: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	117, // 200: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	119, // 201: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	121, // 202: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	75,  // 203: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	75,  // 204: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	127, // 205: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 206: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 207: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 208: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 209: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 210: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 211: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 212: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 213: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 214: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 215: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 216: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 217: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 218: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 219: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 220: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 221: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 222: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	60,  // 223: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 224: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 225: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 226: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 227: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 228: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 229: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 230: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 231: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 232: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 233: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 234: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 235: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 236: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 237: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 238: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 239: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 240: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 241: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 242: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 243: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 244: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	140, // 245: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	142, // 246: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	15,  // 247: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 248: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 249: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 250: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 251: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 252: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 253: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 254: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 255: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 256: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 257: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 258: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 259: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 260: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	75,  // 261: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	128, // 262: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 263: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 264: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 265: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	209, // [209:266] is the sub-list for method output_type
-	152, // [152:209] is the sub-list for method input_type
-	152, // [152:152] is the sub-list for extension type_name
-	152, // [152:152] is the sub-list for extension extendee
-	0,   // [0:152] is the sub-list for field type_name
+	6,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
+	2,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
+	125, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	1,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
+	9,   // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
+	8,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
+	10,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
+	2,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
+	125, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	1,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
+	13,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
+	14,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
+	2,   // 19: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
+	18,  // 20: starling.v1.PlanLossResponse.losses:type_name -> starling.v1.Loss
+	2,   // 21: starling.v1.PlanLossResponse.view:type_name -> starling.v1.View
+	19,  // 22: starling.v1.Loss.statements:type_name -> starling.v1.LossStatement
+	1,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
+	1,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
+	1,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
+	20,  // 26: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
+	125, // 27: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	6,   // 28: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
+	1,   // 29: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
+	7,   // 30: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
+	1,   // 31: starling.v1.Object.key:type_name -> starling.v1.Key
+	145, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	146, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	25,  // 34: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	24,  // 35: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	2,   // 36: starling.v1.GetResponse.view:type_name -> starling.v1.View
+	24,  // 37: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	27,  // 38: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	94,  // 39: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	1,   // 40: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
+	28,  // 41: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	2,   // 42: starling.v1.StatusResponse.view:type_name -> starling.v1.View
+	31,  // 43: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
+	54,  // 44: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	51,  // 45: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
+	32,  // 46: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	147, // 47: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	1,   // 48: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	27,  // 49: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	34,  // 50: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	2,   // 51: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	36,  // 52: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	94,  // 53: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	94,  // 54: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	39,  // 55: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	42,  // 56: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	2,   // 57: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
+	1,   // 58: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	1,   // 59: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	9,   // 60: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	1,   // 61: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
+	44,  // 62: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	2,   // 63: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	1,   // 64: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	1,   // 65: starling.v1.Event.key:type_name -> starling.v1.Key
+	51,  // 66: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	54,  // 67: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	65,  // 68: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 69: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	24,  // 70: starling.v1.Summary.object:type_name -> starling.v1.Object
+	52,  // 71: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	53,  // 72: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	94,  // 73: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	54,  // 74: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	1,   // 75: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	148, // 76: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	58,  // 77: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	61,  // 78: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 79: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	61,  // 80: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 81: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	59,  // 82: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 83: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	149, // 84: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	65,  // 85: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 86: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 87: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 88: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 89: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	80,  // 90: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 91: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 92: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	83,  // 93: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 94: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	123, // 95: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	84,  // 96: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 97: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	88,  // 98: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	150, // 99: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 100: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 101: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 102: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 103: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	151, // 104: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	89,  // 105: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	92,  // 106: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	83,  // 107: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	56,  // 108: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	88,  // 109: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 110: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 111: starling.v1.Finding.object:type_name -> starling.v1.Key
+	152, // 112: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	96,  // 113: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	1,   // 114: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	94,  // 115: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	94,  // 116: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 117: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	153, // 118: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 119: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	101, // 120: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 121: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	154, // 122: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	155, // 123: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	156, // 124: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	104, // 125: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	157, // 126: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 127: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 128: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	158, // 129: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 130: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 131: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 132: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 133: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	123, // 134: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 135: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 136: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 137: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 138: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	1,   // 139: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 140: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	129, // 141: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	130, // 142: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	130, // 143: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	134, // 144: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 145: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	130, // 146: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	134, // 147: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 148: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 149: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	113, // 150: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 151: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 152: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 153: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	20,  // 154: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	21,  // 155: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 156: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	29,  // 157: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	33,  // 158: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	43,  // 159: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	46,  // 160: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	48,  // 161: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	49,  // 162: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	55,  // 163: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	57,  // 164: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	60,  // 165: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	63,  // 166: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	64,  // 167: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	67,  // 168: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	69,  // 169: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	71,  // 170: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	73,  // 171: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	131, // 172: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	132, // 173: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	135, // 174: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	137, // 175: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	75,  // 176: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	79,  // 177: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	76,  // 178: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	78,  // 179: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	82,  // 180: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	86,  // 181: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	90,  // 182: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	37,  // 183: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	40,  // 184: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	93,  // 185: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	95,  // 186: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	139, // 187: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	141, // 188: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	12,  // 189: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	108, // 190: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	106, // 191: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	100, // 192: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	103, // 193: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	75,  // 194: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	110, // 195: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	111, // 196: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	114, // 197: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	115, // 198: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	117, // 199: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	119, // 200: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	121, // 201: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	75,  // 202: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	75,  // 203: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	127, // 204: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 205: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 206: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 207: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 208: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 209: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 210: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 211: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 212: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 213: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 214: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 215: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 216: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 217: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 218: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 219: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 220: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 221: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	60,  // 222: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 223: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 224: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 225: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 226: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 227: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 228: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 229: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 230: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 231: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 232: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 233: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 234: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 235: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 236: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 237: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 238: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 239: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 240: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 241: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 242: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 243: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	140, // 244: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	142, // 245: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	15,  // 246: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 247: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 248: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 249: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 250: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 251: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 252: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 253: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 254: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 255: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 256: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 257: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 258: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 259: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	75,  // 260: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	128, // 261: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 262: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 263: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 264: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	208, // [208:265] is the sub-list for method output_type
+	151, // [151:208] is the sub-list for method input_type
+	151, // [151:151] is the sub-list for extension type_name
+	151, // [151:151] is the sub-list for extension extendee
+	0,   // [0:151] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }

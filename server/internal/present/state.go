@@ -12,8 +12,9 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// stateOf returns an object's state in plain words, without the names of steps. Its summary must have its pods.
-func stateOf(s engine.Seen, sum *apiv1.Summary) string {
+// stateOf returns an object's state in plain words, without the names of steps. Its summary must have its pods, and
+// podFails says whether one of them is in trouble.
+func stateOf(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
 	phase := sum.GetObject().GetPhase()
 	namesStep := slices.ContainsFunc(s.Eval.Steps, func(st lifecycle.StepState) bool { return strings.HasPrefix(phase+" ", st.Step+" ") })
 	switch {
@@ -21,10 +22,10 @@ func stateOf(s engine.Seen, sum *apiv1.Summary) string {
 		return phase
 	case s.Eval.Verdict == lifecycle.Converged:
 		return convergedState(s, sum)
-	case !namesStep && s.Eval.Verdict == lifecycle.Blocked: // the kind has its own words, such as "rolled back"
+	case !namesStep && s.Eval.Verdict != lifecycle.Progressing: // the kind has its own words, such as "rolled back"
 		return phase
 	case isApp(s):
-		return unsettledState(s, sum)
+		return unsettledState(s, sum, podFails)
 	case namesStep && s.Eval.Verdict == lifecycle.Progressing:
 		return string(s.Eval.Verdict)
 	}
@@ -60,12 +61,12 @@ func convergedState(s engine.Seen, sum *apiv1.Summary) string {
 }
 
 // unsettledState returns the state of an app that has not converged.
-func unsettledState(s engine.Seen, sum *apiv1.Summary) string {
-	isTroubled := s.Eval.Verdict != lifecycle.Progressing || slices.ContainsFunc(sum.GetPods(), inTrouble)
+func unsettledState(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
+	isTroubled := s.Eval.Verdict != lifecycle.Progressing || podFails
 	switch {
 	case s.Eval.Goal == api.TargetStopped:
 		return "stopping"
-	case isTroubled && sum.GetReady() > 0:
+	case isTroubled && sum.GetReady() > 0 && s.Object.Key.Kind != "Job":
 		return "degraded"
 	case s.Eval.Verdict == lifecycle.Blocked:
 		return "blocked"
@@ -80,9 +81,9 @@ func unsettledState(s engine.Seen, sum *apiv1.Summary) string {
 }
 
 // stateOfPods returns one state for the many single pods of a namespace.
-func stateOfPods(sum *apiv1.Summary) string {
+func stateOfPods(sum *apiv1.Summary, podFails bool) string {
 	switch {
-	case slices.ContainsFunc(sum.GetPods(), inTrouble):
+	case podFails:
 		return "degraded"
 	case sum.GetWanted() == 0:
 		return api.TargetStopped
@@ -92,8 +93,14 @@ func stateOfPods(sum *apiv1.Summary) string {
 	return api.TargetReady
 }
 
-func inTrouble(g *apiv1.PodGroup) bool {
-	return g.GetVerdict() != string(lifecycle.Converged) && g.GetVerdict() != string(lifecycle.Progressing)
+// inTrouble reports whether a pod is blocked or fails. A step that keeps failing counts during its next attempt too.
+func inTrouble(s engine.Seen) bool {
+	if s.Eval.Verdict != lifecycle.Progressing {
+		return s.Eval.Verdict != lifecycle.Converged
+	}
+	return slices.ContainsFunc(s.Eval.Steps, func(st lifecycle.StepState) bool {
+		return (st.State == lifecycle.StateRunning || st.State == lifecycle.StateReady) && st.Result.Failures > 1
+	})
 }
 
 // isReady reports whether a pod runs and has passed its probes, on a machine that answers.

@@ -50,6 +50,7 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 		}
 	}
 
+	podFails := map[*apiv1.Summary]bool{}
 	for _, s := range pods {
 		key := s.Object.Key
 		owner := byKey[explain.OwnerOf(s)]
@@ -65,13 +66,14 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 			owner = byKey[rest]
 		}
 		addPod(e, owner, s, maxNamed)
+		podFails[owner] = podFails[owner] || inTrouble(s)
 	}
 
 	for key, summary := range byKey {
 		if key.Name == "" {
-			summary.State = stateOfPods(summary)
+			summary.State = stateOfPods(summary, podFails[summary])
 		} else if s, ok := e.See(key); ok {
-			summary.State, summary.Urls = stateOf(s, summary), urls.Of(s.Object)
+			summary.State, summary.Urls = stateOf(s, summary, podFails[summary]), urls.Of(s.Object)
 		}
 		list = append(list, summary)
 	}
@@ -148,7 +150,7 @@ func addPod(e *explain.Explainer, to *apiv1.Summary, s engine.Seen, maxNamed uin
 	}
 
 	status := s.Object.Status()
-	pod := &apiv1.GroupedPod{Name: s.Object.Key.Name, Machine: status.String("status.machine"), Address: status.String("status.address")}
+	pod := &apiv1.GroupedPod{Name: s.Object.Key.Name, Machine: status.String("status.machine")}
 	if s.Folded != nil {
 		pod.CreatedMs = crdt.Millis(s.Folded.Began())
 	}
