@@ -38,7 +38,7 @@ func (s Style) Analyze(o *apiv1.ObjectState, fromMs int64) string {
 		rows = append(rows, []string{shown, tookMs(st.GetStartedMs() - run.due[name]), tookMs(st.GetFinishedMs() - st.GetStartedMs()), st.GetMachine(), run.bar(st)})
 	}
 	slowest := run.slowest()
-	return Table(rows) + fmt.Sprintf("\n%s took %s; the slowest step is %s with %s\n",
+	return s.Table(rows) + fmt.Sprintf("\n%s took %s; the slowest step is %s with %s\n",
 		key, tookMs(run.end-run.begin), slowest.GetStep(), tookMs(run.span(slowest)))
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // Audit returns the audit trail as a table, latest first, with times in UTC.
-func Audit(entries []*apiv1.HistoryEntry) string {
+func (s Style) Audit(entries []*apiv1.HistoryEntry) string {
 	rows := [][]string{{"TIME", "AUTHOR", "FROM", "VIA", "ACTION", "OBJECT", "NOTE"}}
 	for _, e := range slices.Backward(entries) {
 		object, notes := "", historyNotes(e)
@@ -31,7 +31,7 @@ func Audit(entries []*apiv1.HistoryEntry) string {
 		}
 		rows = append(rows, row)
 	}
-	return Table(rows)
+	return s.Table(rows)
 }
 
 // printable replaces control characters, with which a note could hide or forge lines on a terminal.

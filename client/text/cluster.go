@@ -21,7 +21,7 @@ func (s Style) Steps(a *apiv1.AnalyzeResponse) string {
 		})
 	}
 	slowest := a.GetSteps()[0]
-	return Table(rows) + fmt.Sprintf("\nof the results of the last %s; the slowest step is %s of kind %s, with %s in the median\n",
+	return s.Table(rows) + fmt.Sprintf("\nof the results of the last %s; the slowest step is %s of kind %s, with %s in the median\n",
 		s.age(a.GetFromMs()), slowest.GetStep(), slowest.GetKind(), tookMs(slowest.GetWorkedP50Ms()))
 }
 
@@ -38,7 +38,7 @@ func (s Style) Churn(a *apiv1.AnalyzeResponse) string {
 		})
 	}
 	worst := a.GetLoops()[0]
-	return Table(rows) + fmt.Sprintf("\nof the results of the last %s; loop %s wrote most, %s of them about %s\n",
+	return s.Table(rows) + fmt.Sprintf("\nof the results of the last %s; loop %s wrote most, %s of them about %s\n",
 		s.age(a.GetFromMs()), worst.GetLoop(), count32(worst.GetWorstEntries()), client.KeyOf(worst.GetWorst()))
 }
 

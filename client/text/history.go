@@ -15,14 +15,11 @@ func (s Style) History(entries []*apiv1.HistoryEntry, withDiff bool) string {
 	for i := len(entries) - 1; i >= 0; i-- {
 		rows = append(rows, s.historyRow(entries[i]))
 	}
-	text := Table(rows)
-	if !withDiff {
-		return text
-	}
+
 	var b strings.Builder
-	for i, line := range strings.SplitAfter(text, "\n") {
+	for i, line := range s.tableRows(rows) {
 		b.WriteString(line)
-		if n := len(entries) - i; i > 0 && n >= 0 {
+		if n := len(entries) - i; withDiff && i > 0 && n >= 0 {
 			b.WriteString(indent(s.Diff(entries[n].GetDiff()), "    "))
 		}
 	}
@@ -34,9 +31,17 @@ func (s Style) historyRow(e *apiv1.HistoryEntry) []string {
 	if e.GetCurrent() {
 		rev += " *"
 	}
+
+	notes := historyNotes(e)
+	if e.GetChanges() != "" {
+		notes = append(notes, "("+oneLine(e.GetChanges())+")")
+	}
+	if e.GetFailure() != "" {
+		notes = append(notes, "(failed: "+oneLine(e.GetFailure())+")")
+	}
 	return []string{
 		s.ago(e.GetTimeMs()), client.KeyOf(e.GetKey()).String(), rev, e.GetAuthor(), orNone(e.GetChangeSet()),
-		strings.Join(historyNotes(e), "; "),
+		strings.Join(notes, "; "),
 	}
 }
 

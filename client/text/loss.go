@@ -34,7 +34,7 @@ func (s Style) loss(l *apiv1.Loss) string {
 
 	heading := fmt.Sprintf("Without %s, %s\n", name, verdict)
 	voters := fmt.Sprintf("  %d of %d voters remain, which is %s\n", l.GetVotersLeft(), l.GetVoters(), majority)
-	return heading + voters + indent(Table(lossRows(l.GetStatements())), "  ")
+	return heading + voters + s.indentedTable(lossRows(l.GetStatements()))
 }
 
 // lossRows has one row for the pods of a workload that fare alike.

@@ -38,7 +38,7 @@ func (s Style) Machines(m *apiv1.MachinesResponse, wide bool) string {
 		}
 		rows = append(rows, row)
 	}
-	return Table(rows)
+	return s.wideIf(wide).Table(rows)
 }
 
 func selfMark(i *apiv1.MachineInfo) string {
@@ -69,7 +69,7 @@ func (s Style) Images(list []*apiv1.Image) string {
 	for _, i := range list {
 		rows = append(rows, []string{i.GetName(), shortDigest(i.GetDigest()), imageSize(i), i.GetMachine()})
 	}
-	return Table(rows)
+	return s.Table(rows)
 }
 
 func imageSize(i *apiv1.Image) string {
@@ -92,11 +92,11 @@ func Transfer(i *apiv1.Image) string {
 
 // Top lists the resource usage of containers, sorted by CPU or memory, highest first.
 func (s Style) Top(list []*apiv1.ContainerUsage, byMemory bool) string {
-	return ContainerUsage(list, byMemory, nil)
+	return s.ContainerUsage(list, byMemory, nil)
 }
 
 // ContainerUsage is like [Style.Top], and shows no network and disk for the containers on the older machines, which don't measure them.
-func ContainerUsage(list []*apiv1.ContainerUsage, byMemory bool, older []string) string {
+func (s Style) ContainerUsage(list []*apiv1.ContainerUsage, byMemory bool, older []string) string {
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b *apiv1.ContainerUsage) int {
 		if byMemory {
@@ -120,11 +120,11 @@ func ContainerUsage(list []*apiv1.ContainerUsage, byMemory bool, older []string)
 			ofLimit(memory, u.GetMemoryLimit(), size),
 		}, rates...))
 	}
-	return Table(rows)
+	return s.Table(rows)
 }
 
 // MachineUsage lists the usage of whole machines, beside their capacity.
-func MachineUsage(list []*apiv1.MachineUsage) string {
+func (s Style) MachineUsage(list []*apiv1.MachineUsage) string {
 	rows := [][]string{{"MACHINE", "CPU", "MEMORY", "NET IN", "NET OUT", "DISK"}}
 	for _, m := range list {
 		rows = append(rows, []string{
@@ -133,7 +133,7 @@ func MachineUsage(list []*apiv1.MachineUsage) string {
 			ofLimit(size(m.GetDiskUsed()), m.GetDiskSize(), size),
 		})
 	}
-	return Table(rows)
+	return s.Table(rows)
 }
 
 // rate formats bytes per second.

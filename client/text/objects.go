@@ -50,7 +50,7 @@ func (s Style) objectTable(columns []column, list []*apiv1.Object, wide bool) st
 		}
 		rows = append(rows, row)
 	}
-	return Table(rows)
+	return s.wideIf(wide).Table(rows)
 }
 
 func (s Style) columnsOf(kind string) []column {

@@ -29,7 +29,7 @@ func (s Style) objectPlan(o *apiv1.ObjectPlan) string {
 		return b.String()
 	}
 	b.WriteString(indent(s.Diff(o.GetDiff()), "  "))
-	b.WriteString(indent(planSteps(o.GetSteps()), "  "))
+	b.WriteString(s.planSteps(o.GetSteps()))
 	if place := placeOf(o); place != "" {
 		fmt.Fprintf(&b, "  %s\n", place)
 	}
@@ -90,7 +90,7 @@ func (s Style) lineDiff(path string, before, after []string) string {
 }
 
 // planSteps lists the steps that would run, one per line, and those that stay on a single line.
-func planSteps(steps []*apiv1.PlanStep) string {
+func (s Style) planSteps(steps []*apiv1.PlanStep) string {
 	var rows [][]string
 	var stay []string
 	for _, st := range steps {
@@ -107,7 +107,7 @@ func planSteps(steps []*apiv1.PlanStep) string {
 	if len(stay) > 0 {
 		rows = append(rows, []string{"stay", strings.Join(stay, ", ")}) // the last cell doesn't widen its column
 	}
-	return Table(rows)
+	return s.indentedTable(rows)
 }
 
 func reason(st *apiv1.PlanStep) string {

@@ -20,26 +20,46 @@ func (s Style) Cluster(status *apiv1.StatusResponse) string {
 		return s.Overview(status.GetObjects())
 	}
 
+	notes := quietNotes(status.GetProblems())
+	text := s.objects(status.GetObjects(), func(o *apiv1.ObjectState) string { return cmp.Or(notes.of(o), s.now(o)) })
+	if slices.ContainsFunc(status.GetProblems(), isLoud) {
+		text += "\n"
+	}
+	return text + s.problems(status.GetProblems())
+}
+
+func isLoud(p *apiv1.Problem) bool {
+	return !p.GetSilenced() && isTrouble(p.GetFinding().GetSeverity())
+}
+
+// problems lists the problems that need a person, and counts those that are silenced.
+func (s Style) problems(problems []*apiv1.Problem) (text string) {
 	var loud, silenced int
-	var list string
-	for _, p := range status.GetProblems() {
+	for _, p := range problems {
 		if p.GetSilenced() {
 			silenced++
-		} else if f := p.GetFinding(); isTrouble(f.GetSeverity()) {
+		} else if f := p.GetFinding(); isLoud(p) {
 			loud++
-			list += labelled(s.severity(f.GetSeverity()), f.GetHeadline()) + labelled("  also affected", affectedBy(p))
+			text += strings.Replace(s.hanging("", f.GetSeverity(), f.GetHeadline()), f.GetSeverity(), s.severity(f.GetSeverity()), 1)
+			text += s.hanging("  ", "also affected", affectedBy(p))
 		}
 	}
 
-	notes := quietNotes(status.GetProblems())
-	text := s.objects(status.GetObjects(), func(o *apiv1.ObjectState) string { return cmp.Or(notes.of(o), s.now(o)) })
 	if loud > 0 {
-		text += fmt.Sprintf("\n%s; see `peer why OBJ`\n%s", count(loud, "problem"), list)
+		text = count(loud, "problem") + "; see `peer why OBJ`\n" + text
 	}
 	if silenced > 0 {
 		text += s.paint(sgrDim, count(silenced, "silenced problem")) + "\n"
 	}
 	return text
+}
+
+// hanging is like [labelled], after a margin. On a terminal, a long text continues on indented lines.
+func (s Style) hanging(margin, label, text string) string {
+	if s.Width <= 0 || text == "" {
+		return labelled(margin+label, text)
+	}
+	return margin + strings.TrimPrefix(s.wrap(labelled(label, text), continuation), continuation)
 }
 
 // affectedBy names the other objects that suffer from a problem's cause.

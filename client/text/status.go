@@ -12,90 +12,16 @@ import (
 	"starling.dev/starling/client"
 )
 
-// Overview prints one line per object, and a summary.
-func (s Style) Overview(list []*apiv1.ObjectState) string {
-	if len(list) == 0 {
-		return "there are no objects\n"
-	}
-
-	text, troubled := s.objects(list, s.now), 0
-	for _, o := range list {
-		if isHidden(o) {
-			troubled++
-		}
-	}
-	if troubled > 0 {
-		text += fmt.Sprintf("%d of the converged ones with a warning or worse; see `peer why OBJ`\n", troubled)
-	}
-	return text
-}
-
-// objects prints the table of an overview, and counts the verdicts. now returns the last column.
-func (s Style) objects(list []*apiv1.ObjectState, now func(*apiv1.ObjectState) string) string {
-	rows := [][]string{{"OBJECT", "VERDICT", "PHASE", "MACHINE", "NOW"}}
-	counts := map[string]int{}
-	for _, o := range list {
-		counts[o.GetObject().GetVerdict()]++
-		rows = append(rows, []string{
-			client.KeyOf(o.GetObject().GetKey()).String(), orNone(o.GetObject().GetVerdict()), orNone(phaseOf(o)),
-			orNone(machineOf(o.GetObject())), now(o),
-		})
-	}
-	return s.fit(Table(rows)) + "\n" + summary(len(list), counts)
-}
-
-func summary(n int, counts map[string]int) string {
-	var parts []string
-	for _, v := range []string{"converged", "progressing", "blocked", "failed"} {
-		if counts[v] > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", counts[v], v))
-		}
-	}
-	return fmt.Sprintf("%s: %s\n", count(n, "object"), strings.Join(parts, ", "))
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return strconv.Itoa(n) + " " + what + "s"
-}
-
-func machineOf(o *apiv1.Object) string {
-	return api.Fields(o.GetStatus()).String("status.machine")
-}
-
-// now says briefly what blocks the object.
-func (s Style) now(o *apiv1.ObjectState) string {
-	if o.GetObject().GetVerdict() == "converged" {
-		return lead(o)
-	}
-	for _, states := range [][]string{{"blocked", "retrying"}, {"running", "undoing"}, {"ready"}} {
-		for _, st := range o.GetSteps() {
-			if slices.Contains(states, st.GetState()) {
-				return s.short(st)
-			}
-		}
-	}
-	return ""
-}
-
-func (s Style) short(st *apiv1.StepStatus) string {
-	text := stepName(st) + " is " + st.GetState()
-	if st.GetSinceMs() > 0 {
-		text += " for " + s.age(st.GetSinceMs())
-	}
-	if st.GetMessage() != "" {
-		text += ": " + oneLine(st.GetMessage())
-	}
-	return text
-}
-
 // Status prints the state of one object: its tree of steps, its images and its conflicts.
-func (s Style) Status(o *apiv1.ObjectState) string {
+func (s Style) Status(o *apiv1.ObjectState) string { return s.AppStatus(o, nil) }
+
+// AppStatus is like [Style.Status], with the state, images, URLs and pods of the object's summary before the steps. That may be nil.
+func (s Style) AppStatus(o *apiv1.ObjectState, app *apiv1.Summary) string {
 	var b strings.Builder
-	b.WriteString(s.headline(o))
+	b.WriteString(s.headline(o) + appFacts(app))
 	b.WriteString(s.findings(slices.DeleteFunc(slices.Clone(o.GetFindings()), isConflict), false))
+	b.WriteString(s.podTable(app))
+
 	tree, others := treeOf(o.GetGoal(), o.GetSteps())
 	rows := [][]string{{"STEP", "STATE", "MACHINE", "WAITED", "WORKED", "TRIES", ""}}
 	for _, t := range tree {
@@ -106,7 +32,7 @@ func (s Style) Status(o *apiv1.ObjectState) string {
 			rows = append(rows, s.stepRow("", st))
 		}
 	}
-	b.WriteString("\n" + Table(rows))
+	b.WriteString("\n" + s.Table(rows))
 	b.WriteString(imagesOf(o.GetObject()))
 	for _, c := range o.GetObject().GetConflicts() {
 		fmt.Fprintf(&b, "\n%s: %s\n", s.paint(sgrRed, "conflict in "+c.GetPath()), strings.Join(c.GetSides(), ", "))

@@ -88,21 +88,6 @@ func Table(rows [][]string) string {
 	return out.String()
 }
 
-// fit cuts each row of a table at the terminal's width, so that it takes one line.
-func (s Style) fit(table string) string {
-	if s.Width <= 1 {
-		return table
-	}
-	var out strings.Builder
-	for line := range strings.Lines(table) {
-		if runes := []rune(strings.TrimSuffix(line, "\n")); len(runes) > s.Width {
-			line = string(runes[:s.Width-1]) + "…\n"
-		}
-		out.WriteString(line)
-	}
-	return out.String()
-}
-
 // indent adds a margin to each line.
 func indent(text, margin string) string {
 	var b strings.Builder

@@ -12,7 +12,7 @@ import (
 )
 
 // Traffic lists the recent requests by route or by revision, and the machines that are left out. It returns "" for nil.
-func Traffic(t *apiv1.Traffic) string {
+func (s Style) Traffic(t *apiv1.Traffic) string {
 	if t == nil {
 		return ""
 	}
@@ -20,7 +20,7 @@ func Traffic(t *apiv1.Traffic) string {
 	window := Age(time.Duration(t.GetWindowMs()) * time.Millisecond)
 	out := "no requests through sites were counted in the last " + window + "\n"
 	if len(t.GetFigures()) > 0 {
-		out = "requests in the last " + window + ":\n" + indent(Table(trafficRows(t.GetFigures())), "  ")
+		out = "requests in the last " + window + ":\n" + s.indentedTable(trafficRows(t.GetFigures()))
 	}
 	for _, machine := range slices.Sorted(maps.Keys(t.GetMissing())) {
 		out += fmt.Sprintf("  requests are missing: %s %s\n", machine, t.GetMissing()[machine])

@@ -10,7 +10,7 @@ import (
 )
 
 // Users returns the table of users and tokens. The caller is marked with a star.
-func Users(list []*apiv1.UserInfo, wide bool, now time.Time) string {
+func (s Style) Users(list []*apiv1.UserInfo, wide bool) string {
 	rows := [][]string{{"USER", "ROLES", "KEYS", "EXPIRES", "ADDED BY"}}
 	for _, u := range list {
 		name, keys, expires := u.GetName(), fmt.Sprint(len(u.GetKeys())), "never"
@@ -24,14 +24,14 @@ func Users(list []*apiv1.UserInfo, wide bool, now time.Time) string {
 			keys = strings.Join(u.GetKeys(), ",")
 		}
 
-		if left := time.UnixMilli(u.GetExpiresMs()).Sub(now); u.GetExpiresMs() != 0 && left <= 0 {
+		if left := time.UnixMilli(u.GetExpiresMs()).Sub(s.Now); u.GetExpiresMs() != 0 && left <= 0 {
 			expires = "expired"
 		} else if u.GetExpiresMs() != 0 {
 			expires = "in " + Age(left)
 		}
 		rows = append(rows, []string{name, Roles(u.GetRoles()), keys, expires, u.GetCreator()})
 	}
-	return Table(rows)
+	return s.wideIf(wide).Table(rows)
 }
 
 // Roles returns a user's roles in words.

@@ -33,7 +33,7 @@ func (s Style) Volumes(list []*apiv1.VolumeData) string {
 	if dirs != "" {
 		dirs = "\n" + dirs
 	}
-	return Table(rows) + dirs
+	return s.Table(rows) + dirs
 }
 
 // Sending describes the progress of a round, or returns "".

@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -63,7 +62,7 @@ func (v Volume) ListBackups(ctx context.Context) error {
 		rows = append(rows, []string{b.GetId(), timeOf(b).Format(time.RFC3339), note})
 	}
 	if err == nil {
-		v.Print(text.Table(rows))
+		v.Print(v.Style.Table(rows))
 	}
 	return err
 }

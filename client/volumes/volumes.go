@@ -24,6 +24,8 @@ type Volume struct {
 	// Print prints results, and Say progress.
 	Print func(string)
 	Say   func(format string, args ...any)
+	// Style fits tables to a terminal.
+	Style text.Style
 }
 
 // state is a volume with its steps.

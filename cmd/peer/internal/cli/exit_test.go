@@ -43,7 +43,7 @@ func TestNoPeerIsSaid(t *testing.T) {
 func TestWrongWordsAreSaid(t *testing.T) {
 	for line, want := range map[string]string{
 		"frobnicate":      `unknown command "frobnicate"`,
-		"why":             "name the object: peer why OBJ",
+		"rollback":        "name the object: peer rollback OBJ",
 		"why a b":         `"a b" is read as KIND NAME: unknown kind "a"`,
 		"why pod a b":     `unexpected argument "b"`,
 		"why frob/web":    "unknown kind",

@@ -52,8 +52,8 @@ func rootCommand(c *command.Parts) *cobra.Command {
 // addCommands adds the commands, in the groups and the order of the help.
 func addCommands(c *command.Parts, root *cobra.Command) {
 	command.AddGroup(root, "Everyday",
-		specs.DeployCommand(c), specs.ApplyCommand(c), specs.PlanCommand(c), inspect.GetCommand(c), inspect.StatusCommand(c),
-		inspect.WhyCommand(c), containers.LogsCommand(c), specs.RollbackCommand(c), dashboard.Command(c, runLine))
+		specs.DeployCommand(c), specs.ApplyCommand(c), specs.PlanCommand(c), inspect.AppsCommand(c), inspect.GetCommand(c),
+		inspect.StatusCommand(c), inspect.WhyCommand(c), containers.LogsCommand(c), specs.RollbackCommand(c), dashboard.Command(c, runLine))
 	command.AddGroup(root, "Workload",
 		workloads.RunCommand(c), specs.EditCommand(c), specs.DeleteCommand(c), workloads.RestartCommand(c),
 		workloads.SwitchCommand(c), workloads.RollCommand(c), workloads.WaitCommand(c), workloads.JobCommand(c))

@@ -17,6 +17,18 @@ func OutputFlag(cmd *cobra.Command, output *string) {
 	cmd.Flags().StringVarP(output, "output", "o", "", "json or yaml")
 }
 
+// TableFlag is like [OutputFlag], for a command that prints tables. With -o wide, output stays empty, and tables are not fitted
+// to the terminal. It sets the command's PreRunE.
+func (t *Terminal) TableFlag(cmd *cobra.Command, output *string) {
+	cmd.Flags().StringVarP(output, "output", "o", "", "json, yaml or wide")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if *output == "wide" {
+			*output, t.wide = "", true
+		}
+		return OneOf("-o", *output, "", "wide", "json", "yaml")
+	}
+}
+
 // KnownOutput fails if -o is invalid. Commands call it before they change anything.
 func KnownOutput(output string) error { return OneOf("-o", output, "", "json", "yaml") }
 
@@ -75,6 +87,13 @@ func withoutTimes(got Answer) Answer {
 		view.TimeMs = 0
 	}
 	if status, ok := got.(*apiv1.StatusResponse); ok {
+		for _, cause := range status.GetProblems() {
+			for _, p := range append([]*apiv1.Problem{cause}, cause.GetEffects()...) {
+				if f := p.GetFinding(); f != nil {
+					f.ObservedMs = 0
+				}
+			}
+		}
 		for _, o := range status.GetObjects() {
 			for _, f := range o.GetFindings() {
 				f.ObservedMs = 0

@@ -21,7 +21,8 @@ type Terminal struct {
 	RawErrs   io.Writer       // likewise for Errs
 	Meter     *progress.Meter // nil unless Errs is a terminal
 	Color     bool
-	Width     int // of the output's terminal; 0 if the output is no terminal
+	Width     int  // of the output's terminal; 0 if the output is no terminal
+	wide      bool // tables keep their whole values, whatever the width
 	// Redrawn says that a live view shows the notes below the answer, and cuts the answer first. Timeless says that it only compares
 	// the answer with the last, so the times of observations are left out.
 	Redrawn, Timeless bool
@@ -47,7 +48,11 @@ func Columns() int {
 
 // Style returns the style in which answers are printed.
 func (t *Terminal) Style() text.Style {
-	return text.Style{Now: t.Clock.Now(), Color: t.Color, Width: t.Width, Kinds: t.Kinds}
+	style := text.Style{Now: t.Clock.Now(), Color: t.Color, Kinds: t.Kinds}
+	if !t.wide {
+		style.Width = t.Width
+	}
+	return style
 }
 
 // Print prints to the standard output.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/remote"
 )
@@ -32,7 +31,7 @@ func ContextCommand(c *command.Parts) *cobra.Command {
 				}
 			}
 			if err == nil {
-				c.Term.Print(text.Table(all.Rows()))
+				c.Term.Print(c.Term.Style().Table(all.Rows()))
 			}
 			return err
 		}})

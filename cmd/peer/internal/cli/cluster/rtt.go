@@ -7,9 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 func machineRTTCommand(c *command.Parts) *cobra.Command {
@@ -33,15 +31,15 @@ func machineRTTCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.Term.Show(got, output, roundTripTable(got))
+			return c.Term.Show(got, output, c.Term.Style().Table(roundTripRows(got)))
 		},
 	}
-	terminal.OutputFlag(cmd, &output)
+	c.Term.TableFlag(cmd, &output)
 	return cmd
 }
 
-// roundTripTable has a row for each source, and a column for each destination.
-func roundTripTable(got *apiv1.RoundTripsResponse) string {
+// roundTripRows returns a row for each source, and a column for each destination.
+func roundTripRows(got *apiv1.RoundTripsResponse) [][]string {
 	cells := map[[2]string]string{}
 	for _, trip := range got.GetTrips() {
 		cell := fmt.Sprintf("%.2fms", trip.GetMs())
@@ -63,5 +61,5 @@ func roundTripTable(got *apiv1.RoundTripsResponse) string {
 		}
 		rows = append(rows, row)
 	}
-	return text.Table(rows)
+	return rows
 }

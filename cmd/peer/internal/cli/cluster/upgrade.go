@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/upgrade"
 )
@@ -26,7 +25,7 @@ func UpgradeCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 			rows, err := u.Status(cmd.Context())
-			c.Term.Print(text.Table(rows))
+			c.Term.Print(c.Term.Style().Table(rows))
 			return err
 		}
 	}

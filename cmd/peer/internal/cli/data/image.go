@@ -41,7 +41,7 @@ func ImageListCommand(c *command.Parts) *cobra.Command {
 			return printImages(c.Term, got, output)
 		},
 	}
-	terminal.OutputFlag(cmd, &output)
+	c.Term.TableFlag(cmd, &output)
 	return cmd
 }
 

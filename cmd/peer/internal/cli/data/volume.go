@@ -12,7 +12,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // VolumeCommand returns `peer volume`.
@@ -39,7 +38,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	list.Flags().BoolVar(&deleted, "deleted", false, "only the data of deleted volumes, which a rollback brings back")
-	terminal.OutputFlag(list, &output)
+	c.Term.TableFlag(list, &output)
 	cmd.AddCommand(list)
 	type action = func(volumes.Volume, context.Context, string) error
 	add := func(use, short, example string, do action) *cobra.Command {
@@ -52,6 +51,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 			volume := volumes.Volume{Peer: c.Conn.Peer(), Key: key, Author: c.Conn.Author(), Print: c.Term.Print, Say: c.Term.Say}
+			volume.Style = c.Term.Style()
 			return do(volume, cmd.Context(), args[len(args)-1])
 		}}
 		cmd.AddCommand(sub)

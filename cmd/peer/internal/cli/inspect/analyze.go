@@ -11,7 +11,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // analysis holds the flags of `peer analyze`.
@@ -50,7 +49,7 @@ func AnalyzeCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().BoolVar(&a.plot, "plot", false, "print a chart of the times as SVG")
 	cmd.Flags().BoolVar(&a.churn, "churn", false, "show which loops write the most log entries")
 	cmd.Flags().StringVar(&a.since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
-	terminal.OutputFlag(cmd, &a.output)
+	c.Term.TableFlag(cmd, &a.output)
 	cmd.MarkFlagsMutuallyExclusive("dot", "plot", "churn")
 	return cmd
 }

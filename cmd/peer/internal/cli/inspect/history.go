@@ -2,15 +2,14 @@ package inspect
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // HistoryCommand returns `peer history`.
@@ -19,8 +18,10 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 	var since, output string
 	var diff, audit bool
 	cmd := &cobra.Command{
-		Use: "history [OBJ]", Short: "List changes and their authors",
-		Long:              "List all changes with their authors, latest first, for one object or the whole cluster. The current revision is\nmarked *.",
+		Use: "history [OBJ|PROJECT]", Short: "List changes and their authors",
+		Long: "List the changes of an object, a project or the whole cluster, latest first: who changed what. The current revision\n" +
+			"is marked *, and those of a deployment that failed lately say so. Only --diff shows values other than images and\n" +
+			"replicas. A project's list leaves out the pods that its apps have made, unless --by selects their author.",
 		Example:           "  peer history web --diff\n  peer history --by 'user:*' --since 1h\n  peer history --audit",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,
@@ -43,24 +44,28 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return c.Keys.WithSuggestion(cmd.Context(), key, err)
 			}
+			if key.GetName() == "" && key.GetNamespace() != "" {
+				got.Entries = ofProject(got.GetEntries(), key.GetNamespace(), len(authors.By) > 0)
+			}
+
 			switch {
 			case !audit:
 				return c.Term.Show(got, output, c.Term.Style().History(got.GetEntries(), diff))
 			case !got.GetAudit():
 				return api.Errorf(api.Invalid, "the peer of %s is too old for --audit; run `peer upgrade`", got.GetView().GetMachine())
 			}
-			return c.Term.Show(got, output, text.Audit(got.GetEntries()))
+			return c.Term.Show(got, output, c.Term.Style().Audit(got.GetEntries()))
 		},
 	}
 	byAuthors(cmd, &authors)
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 1h, or since a time as in 2006-01-02T15:04:05Z")
 	cmd.Flags().BoolVar(&diff, "diff", false, "show the changed fields")
 	cmd.Flags().BoolVar(&audit, "audit", false, "list the audit trail: people's changes, exec, cp, forward and reveal, with their origin")
-	terminal.OutputFlag(cmd, &output)
+	c.Term.TableFlag(cmd, &output)
 	return cmd
 }
 
-// historyKey returns the object that the arguments of history name. Users are no objects, but the audit trail has their changes.
+// historyKey returns the object or project that the arguments of history name. Users are no objects, but the audit trail has their changes.
 func historyKey(ctx context.Context, c *command.Parts, args []string, audit bool) (*apiv1.Key, error) {
 	if len(args) == 0 {
 		return c.Keys.AnyObject(ctx, args)
@@ -68,5 +73,25 @@ func historyKey(ctx context.Context, c *command.Parts, args []string, audit bool
 	if name, isUser := strings.CutPrefix(args[0], "user/"); isUser && audit && name != "" {
 		return &apiv1.Key{Kind: "User", Name: name}, nil
 	}
+	if project, ok := c.Keys.Project(ctx, args); ok && !wasWorkload(ctx, c.Keys, args) {
+		return &apiv1.Key{Namespace: project}, nil
+	}
 	return c.Keys.PastObject(ctx, args)
+}
+
+// wasWorkload reports whether the arguments name a deleted workload, whose history remains.
+func wasWorkload(ctx context.Context, keys *command.Resolver, args []string) bool {
+	key, ok := keys.WithoutKind(ctx, args)
+	if ok {
+		_, ok = keys.DeletedWorkload(ctx, key)
+	}
+	return ok
+}
+
+// ofProject keeps the entries of a namespace; those that loops wrote to pods only with withPods.
+func ofProject(entries []*apiv1.HistoryEntry, namespace string, withPods bool) []*apiv1.HistoryEntry {
+	return slices.DeleteFunc(entries, func(e *apiv1.HistoryEntry) bool {
+		isRoutine := e.GetKey().GetKind() == "Pod" && strings.HasPrefix(e.GetAuthor(), api.LoopAuthor)
+		return e.GetKey().GetNamespace() != namespace || (isRoutine && !withPods)
+	})
 }

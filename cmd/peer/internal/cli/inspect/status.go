@@ -22,15 +22,21 @@ func StatusCommand(c *command.Parts) *cobra.Command {
 	var net, strict, watch bool
 	var output string
 	cmd := &cobra.Command{
-		Use: "status [KIND|OBJ]", Short: "Show the state of objects",
-		Long: "Show the state of each step of an object: what it waits for, since when, and how long it worked, as well as\n" +
-			"its findings, the last output of a pod's containers, and the recent requests of a site or deployment. Without an\n" +
-			"object, or with a kind, show one line per object.\n" +
+		Use: "status [KIND|OBJ|PROJECT]", Short: "Show the state of an app, a project or other objects",
+		Long: "Show an app's state, image, URLs and pods. For any object, show its findings, and each of its steps: what it waits\n" +
+			"for, since when, and how long it worked. The last output of a pod follows, or the recent requests of a site or deployment.\n" +
+			"For a project, show its problems and apps. Without a name, or with a kind, show one line per object. Of more than 24\n" +
+			"objects of several kinds, a terminal gets the apps and the objects in trouble; -o wide and pipes get all.\n" +
 			"The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).",
-		Example:           "  peer status\n  peer status -w\n  peer status pods\n  peer status web\n  peer status machine/m1 --net",
+		Example:           "  peer status web\n  peer status shop -w\n  peer status\n  peer status pods\n  peer status machine/m1 --net",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.GetArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if project, ok := c.Keys.Project(cmd.Context(), args); ok && !net {
+				objects, err := showProject(cmd.Context(), c, project, output, watch)
+				return cmp.Or(err, byStates(strict, objects))
+			}
+
 			key, err := c.Keys.SomeObjects(cmd.Context(), args)
 			if err != nil {
 				return err
@@ -38,7 +44,8 @@ func StatusCommand(c *command.Parts) *cobra.Command {
 
 			var got *apiv1.StatusResponse
 			ask := func(ctx context.Context) (_ frame, err error) {
-				got, err = c.Conn.Peer().Status(ctx, &apiv1.StatusRequest{Key: key, Net: net, Lines: statusLines, Traffic: true})
+				req := &apiv1.StatusRequest{Key: key, Net: net, Lines: statusLines, Traffic: true, Apps: key.GetName() != "" && !net}
+				got, err = c.Conn.Peer().Status(ctx, req)
 				if err != nil {
 					return nil, c.Keys.WithSuggestion(ctx, key, err)
 				}
@@ -52,19 +59,25 @@ func StatusCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 
-			var verdicts, severities []string
-			for _, o := range got.GetObjects() {
-				verdicts = append(verdicts, o.GetObject().GetVerdict())
-				severities = append(severities, o.GetSeverity())
-			}
-			return cmp.Or(byVerdict(verdicts...), bySeverity(strict, severities...))
+			return byStates(strict, got.GetObjects())
 		},
 	}
 	cmd.Flags().BoolVar(&net, "net", false, "for a machine: show everything that the cluster configured in its network")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep the view up to date, until interrupted")
 	strictFlag(cmd, &strict)
-	terminal.OutputFlag(cmd, &output)
+	c.Term.TableFlag(cmd, &output)
 	return cmd
+}
+
+// showProject shows the status of a project, and returns its objects.
+func showProject(ctx context.Context, c *command.Parts, project, output string, watch bool) (objects []*apiv1.ObjectState, err error) {
+	ask := func(ctx context.Context) (frame, error) {
+		got, err := projectStatus(ctx, c, &apiv1.StatusRequest{Key: &apiv1.Key{Namespace: project}, Apps: true})
+		objects = got.GetObjects()
+		return appsFrame(got, project), err
+	}
+	err = liveView{ask: ask, output: output}.show(ctx, c.Term, watch)
+	return objects, err
 }
 
 // statusFrame shows a status. weak is a line about single points of failure, or empty.
@@ -89,9 +102,9 @@ func printStatus(t *terminal.Terminal, got *apiv1.StatusResponse, output string,
 		return t.Show(got, output, style.Cluster(got))
 	}
 	for _, o := range got.GetObjects() {
-		t.Print(style.Status(o))
+		t.Print(style.AppStatus(o, cmp.Or(got.GetApps()...)))
 	}
-	if figures := text.Traffic(got.GetTraffic()); figures != "" {
+	if figures := style.Traffic(got.GetTraffic()); figures != "" {
 		t.Print("\n" + figures)
 	}
 	if lines := got.GetLastLines(); len(lines) > 0 {

@@ -47,7 +47,7 @@ func TopCommand(c *command.Parts) *cobra.Command {
 			return liveView{ask: ask, output: output, measures: window}.show(cmd.Context(), c.Term, watch)
 		},
 	}
-	terminal.OutputFlag(cmd, &output)
+	c.Term.TableFlag(cmd, &output)
 	cmd.Flags().StringVar(&order, "sort", "cpu", "sort by cpu or memory")
 	cmd.Flags().Var(command.Duration{To: &window}, "for", "how long to measure, at most a minute")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep measuring, until interrupted")
@@ -56,12 +56,12 @@ func TopCommand(c *command.Parts) *cobra.Command {
 
 // topTables returns the tables of an answer. A live view has the longest one last, since it is cut at the screen's end.
 func topTables(style text.Style, got *apiv1.TopResponse, byMemory, live bool) string {
-	tables := []string{text.ContainerUsage(got.GetContainers(), byMemory, withoutRates(got))}
+	tables := []string{style.ContainerUsage(got.GetContainers(), byMemory, withoutRates(got))}
 	if len(got.GetVolumes()) > 0 {
 		tables = append(tables, style.Volumes(got.GetVolumes()))
 	}
 	if len(got.GetMachines()) > 0 {
-		tables = append(tables, text.MachineUsage(got.GetMachines()))
+		tables = append(tables, style.MachineUsage(got.GetMachines()))
 	}
 
 	if live {

@@ -1,10 +1,12 @@
 package inspect
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
 
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/internal/diagnose/finding"
 )
@@ -36,4 +38,14 @@ func bySeverity(strict bool, severities ...string) error {
 		return &exit.Status{Code: exit.Findings}
 	}
 	return nil
+}
+
+// byStates returns the exit status for the worst of some objects.
+func byStates(strict bool, objects []*apiv1.ObjectState) error {
+	var verdicts, severities []string
+	for _, o := range objects {
+		verdicts = append(verdicts, o.GetObject().GetVerdict())
+		severities = append(severities, o.GetSeverity())
+	}
+	return cmp.Or(byVerdict(verdicts...), bySeverity(strict, severities...))
 }

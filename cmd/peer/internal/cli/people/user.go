@@ -55,7 +55,7 @@ func userListCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 
-			table := text.Users(got.GetUsers(), output == "wide", time.Now())
+			table := c.Term.Style().Users(got.GetUsers(), output == "wide")
 			if !got.GetEnabled() {
 				table = ""
 				c.Term.Say("The cluster has no users. Add the first with `peer user add NAME --key FILE`.")

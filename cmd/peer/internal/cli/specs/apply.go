@@ -40,6 +40,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 				return c.Term.PrintMessage(done, output)
 			}
 			c.Term.Applied(done)
+			printURLs(cmd.Context(), c, edits)
 			return nil
 		},
 	}

@@ -52,7 +52,11 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return located(d.RollOut(ctx, noteOf(note, specs), edits), specs)
+			if err := d.RollOut(ctx, noteOf(note, specs), edits); err != nil {
+				return located(err, specs)
+			}
+			printURLs(ctx, c, edits)
+			return nil
 		},
 	}
 	from.flags(cmd)

@@ -45,5 +45,9 @@ func (d fromDocker) takeOver(ctx context.Context, c *command.Parts, session depl
 	if !d.agreed && c.Term.HasTerminal() && !c.Term.Confirm(ctx, "Take over?") {
 		return errors.New("nothing was changed")
 	}
-	return t.Run(ctx, plan)
+	if err := t.Run(ctx, plan); err != nil {
+		return err
+	}
+	printURLs(ctx, c, edits)
+	return nil
 }

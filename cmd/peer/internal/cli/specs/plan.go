@@ -58,7 +58,7 @@ func PlanCommand(c *command.Parts) *cobra.Command {
 	from.flags(cmd)
 	snapshotFlag(cmd)
 	cmd.Flags().StringSliceVar(&lose, "lose", nil, "instead of files: the `MACHINES` or zones that die together, or any for each in turn")
-	terminal.OutputFlag(cmd, &output)
+	c.Term.TableFlag(cmd, &output)
 	return cmd
 }
 

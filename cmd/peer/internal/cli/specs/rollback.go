@@ -20,7 +20,8 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rollback OBJ|CHANGESET", Short: "Restore an earlier spec as a new revision",
 		Long: "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
-			"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n\n" +
+			"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n" +
+			"It prints which revision is back, and what that has changed.\n\n" +
 			"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
 			"The newer data is set aside; the same command undoes that. The name of a namespace stands for its last such change set.",
 		Example: "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2\n" +

@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/kinds"
@@ -70,7 +69,7 @@ func sayTraffic(ctx context.Context, c *command.Parts, key *apiv1.Key) {
 		return
 	}
 	if len(got.GetTraffic().GetFigures()) > 0 {
-		c.Term.Say("%s`peer status %s` shows these figures again.", text.Traffic(got.GetTraffic()), client.KeyOf(key))
+		c.Term.Say("%s`peer status %s` shows these figures again.", c.Term.Style().Traffic(got.GetTraffic()), client.KeyOf(key))
 	}
 }
 
