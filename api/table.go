@@ -103,6 +103,8 @@ type Table struct {
 	IsMachine bool
 	// HasContainers is true if each object runs containers on its machine.
 	HasContainers bool
+	// RunsToEnd is true if the children of each object are meant to finish, and not to serve.
+	RunsToEnd bool
 	// HoldsValues is true if other objects can use values of each object.
 	HoldsValues bool
 	// Sealed says that the values are encrypted and kept outside of the log. Deleting an object erases them permanently.

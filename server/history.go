@@ -82,7 +82,8 @@ func (r *historyRead) begin(c *peer.Core) int {
 
 func (r *historyRead) step(c *peer.Core, i int) {
 	key := r.keys[i]
-	r.pending = append(r.pending, objectHistory{key, c.Incarnations(key), present.Verdict(c, key, r.req, r.authors), r.trials.Failures(c, key)})
+	verdict := present.Verdict(c, key, r.req, r.authors)
+	r.pending = append(r.pending, objectHistory{key, c.Incarnations(key), verdict, r.trials.Failures(c, key)})
 }
 
 func (r *historyRead) convert() error {

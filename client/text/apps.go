@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
 )
 
 // Apps prints the problems, and then a row for each app, by project. If the answer has objects, it ends with their number.
@@ -58,7 +59,7 @@ func projectPrefix(key api.Key) string {
 
 // readyPods returns how many of the wanted pods are ready, or "" for a job.
 func readyPods(app *apiv1.Summary) string {
-	if app.GetObject().GetKey().GetKind() == "Job" {
+	if kindOf(app).RunsToEnd {
 		return ""
 	}
 	return fmt.Sprintf("%d/%d", app.GetReady(), app.GetWanted())
@@ -87,7 +88,7 @@ func (s Style) some(values []string) string {
 func appFacts(app *apiv1.Summary) (text string) {
 	if len(app.GetImages()) > 0 {
 		text = "state: " + app.GetState()
-		if app.GetWanted() > 0 && hasOwnPods(app) {
+		if app.GetWanted() > 0 && kindOf(app).Children != "" {
 			text += fmt.Sprintf(", %d of %s ready", app.GetReady(), count(int(app.GetWanted()), "pod"))
 		}
 		text += "\nimage: " + strings.Join(app.GetImages(), "\n       ") + "\n"
@@ -98,11 +99,13 @@ func appFacts(app *apiv1.Summary) (text string) {
 	return text
 }
 
-func hasOwnPods(app *apiv1.Summary) bool { return app.GetObject().GetKey().GetKind() != "Pod" }
+func kindOf(app *apiv1.Summary) api.Table {
+	return kinds.Catalog().Table(app.GetObject().GetKey().GetKind())
+}
 
 // podTable prints a row for each pod of a deployment or job, after an empty line.
 func (s Style) podTable(app *apiv1.Summary) string {
-	if len(app.GetPods()) == 0 || !hasOwnPods(app) {
+	if len(app.GetPods()) == 0 || kindOf(app).Children == "" {
 		return ""
 	}
 

@@ -40,7 +40,7 @@ func (s Style) problems(problems []*apiv1.Problem) (text string) {
 			silenced++
 		} else if f := p.GetFinding(); isLoud(p) {
 			loud++
-			text += strings.Replace(s.hanging("", f.GetSeverity(), f.GetHeadline()), f.GetSeverity(), s.severity(f.GetSeverity()), 1)
+			text += strings.Replace(s.hanging("", f.GetSeverity(), markedHeadline(f)), f.GetSeverity(), s.severity(f.GetSeverity()), 1)
 			text += s.hanging("  ", "also affected", affectedBy(p))
 		}
 	}
@@ -52,6 +52,14 @@ func (s Style) problems(problems []*apiv1.Problem) (text string) {
 		text += s.paint(sgrDim, count(silenced, "silenced problem")) + "\n"
 	}
 	return text
+}
+
+// markedHeadline returns the headline of a finding, with a mark if it breaks off within its sentence.
+func markedHeadline(f *apiv1.Finding) string {
+	if f.GetHeadline() != "" && strings.Contains(f.GetRule(), f.GetHeadline()+" ") {
+		return f.GetHeadline() + " …"
+	}
+	return f.GetHeadline()
 }
 
 // hanging is like [labelled], after a margin. On a terminal, a long text continues on indented lines.

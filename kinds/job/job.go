@@ -85,7 +85,7 @@ func succeeded(o *lifecycle.Object, converged bool) bool {
 var unused = []string{"spec.restart", "spec.maxRestarts", "spec.volumes", "spec.onLoss", "spec.bindsTo", pod.FieldSleep}
 
 var table = api.Table{
-	Name: "Job", Plural: "jobs", Namespaced: true, Aliases: []string{"cronjob", "cj"},
+	Name: "Job", Plural: "jobs", Namespaced: true, RunsToEnd: true, Aliases: []string{"cronjob", "cj"},
 	Doc: "A Job runs pods to their end. Without a schedule, it runs when it is created, and when the spec of its pods changes. " +
 		"Each attempt starts at most once, so it needs a majority of the voters. The pods of the last three runs are kept, with their logs.",
 	Fields: slices.Concat([]api.Field(own), podset.Fields(unused...), statusFields),

@@ -26,7 +26,7 @@ func RecentTrials(c *peer.Core) Trials {
 // Failures returns the failed revisions of an object. A deployment's status has only the last one; earlier ones are known as long
 // as their events are.
 func (t Trials) Failures(c *peer.Core, key api.Key) Failures {
-	if key.Kind != "Deployment" {
+	if c.Catalog().Table(key.Kind).Children == "" {
 		return nil
 	}
 	seen, exists := c.See(key)

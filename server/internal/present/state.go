@@ -33,14 +33,14 @@ func stateOf(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
 }
 
 func convergedState(s engine.Seen, sum *apiv1.Summary) string {
-	state, kind := sum.GetObject().GetPhase(), s.Object.Key.Kind
+	state, kind := sum.GetObject().GetPhase(), s.Kind.Table
 	isAwake := func(g *apiv1.PodGroup) bool { return g.GetPhase() != "asleep" }
 	switch {
-	case kind == "Job" && s.Object.Status().String("status.last") == "running":
+	case kind.RunsToEnd && s.Object.Status().String("status.last") == "running":
 		state = "running"
-	case kind == "Job" && s.Object.Fields.Has("spec.schedule"):
+	case kind.RunsToEnd && s.Object.Fields.Has("spec.schedule"):
 		state = "scheduled"
-	case kind != "Deployment":
+	case kind.RunsToEnd || kind.Children == "": // the other cases are for deployments
 	case sum.GetWanted() == 0:
 		state = api.TargetStopped
 	case len(sum.GetPods()) > 0 && !slices.ContainsFunc(sum.GetPods(), isAwake):
@@ -50,7 +50,7 @@ func convergedState(s engine.Seen, sum *apiv1.Summary) string {
 	}
 
 	switch severity := sum.GetSeverity(); {
-	case severity == finding.Critical.String() && kind == "Job":
+	case severity == finding.Critical.String() && kind.RunsToEnd:
 		return "failing"
 	case severity == finding.Critical.String():
 		return "not serving"
@@ -66,13 +66,13 @@ func unsettledState(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
 	switch {
 	case s.Eval.Goal == api.TargetStopped:
 		return "stopping"
-	case isTroubled && sum.GetReady() > 0 && s.Object.Key.Kind != "Job":
+	case isTroubled && sum.GetReady() > 0 && !s.Kind.Table.RunsToEnd:
 		return "degraded"
 	case s.Eval.Verdict == lifecycle.Blocked:
 		return "blocked"
 	case isTroubled:
 		return "failing"
-	case s.Object.Key.Kind == "Job":
+	case s.Kind.Table.RunsToEnd:
 		return "running"
 	case sum.GetReady() > 0 && sum.GetObject().GetRev() != "1":
 		return "updating"

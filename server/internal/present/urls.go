@@ -58,7 +58,7 @@ func NewURLs(c *peer.Core, namespace string) *URLs {
 // Of returns an object's URLs: those of sites, of pools, and of host ports. Entries without a scheme come last.
 func (u *URLs) Of(o *lifecycle.Object) []string {
 	all := slices.Clone(u.byKey[o.Key])
-	if o.Key.Kind == "Deployment" || o.Key.Kind == "Pod" {
+	if kind := u.core.Catalog().Table(o.Key.Kind); kind.HasContainers || (kind.Children != "" && !kind.RunsToEnd) {
 		for _, s := range u.services[o.Key.Namespace] {
 			if s.selects(o) {
 				all = append(all, u.byKey[s.key]...)

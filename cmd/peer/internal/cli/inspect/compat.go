@@ -8,6 +8,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds"
 )
 
 // withoutRates returns the machines whose containers have no figures for network and disk. An older peer lists no machines, and can't
@@ -52,7 +53,7 @@ func appsAmong(objects []*apiv1.ObjectState) (apps []*apiv1.Summary) {
 		if o.GetVerdict() != "converged" {
 			app.State = o.GetVerdict()
 		}
-		if o.GetKey().GetKind() == "Pod" {
+		if kinds.Catalog().Table(o.GetKey().GetKind()).HasContainers {
 			app.Wanted = 1
 		}
 		if status.Bool("status.ready") {

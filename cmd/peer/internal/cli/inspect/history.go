@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds"
 )
 
 // HistoryCommand returns `peer history`.
@@ -91,7 +92,7 @@ func wasWorkload(ctx context.Context, keys *command.Resolver, args []string) boo
 // ofProject keeps the entries of a namespace; those that loops wrote to pods only with withPods.
 func ofProject(entries []*apiv1.HistoryEntry, namespace string, withPods bool) []*apiv1.HistoryEntry {
 	return slices.DeleteFunc(entries, func(e *apiv1.HistoryEntry) bool {
-		isRoutine := e.GetKey().GetKind() == "Pod" && strings.HasPrefix(e.GetAuthor(), api.LoopAuthor)
+		isRoutine := kinds.Catalog().Table(e.GetKey().GetKind()).HasContainers && strings.HasPrefix(e.GetAuthor(), api.LoopAuthor)
 		return e.GetKey().GetNamespace() != namespace || (isRoutine && !withPods)
 	})
 }
