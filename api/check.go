@@ -128,7 +128,7 @@ func (f *Field) mismatch(raw string) error {
 	case f.Type == TypeString && scalar:
 		text += "; write \"" + raw + `"`
 	case f.Type == TypeStrings && sort == "a string":
-		text += "; write [" + raw + "]"
+		text += "; write " + asList(f, raw)
 	case f.Type == TypeStrings && sort == "a list":
 		text += quoteItem(raw)
 	case f.Type != TypeStrings && (sort == "a map" || sort == "a list"):
