@@ -158,11 +158,11 @@ func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error
 	}
 	in.Say("%s: joining", h)
 	err = in.redeem(ctx, h, invited.GetToken())
-	if err != nil && strings.Contains(err.Error(), noPeerText) {
+	if joinCodeOf(err) == api.MachineUnreachable {
 		err = in.joinAcrossNAT(ctx, h, peer, req, err)
 	}
-	// An interrupted run may have joined. Over SSH only the text tells, since the exit code is 1 for every refusal.
-	if err != nil && !strings.Contains(err.Error(), "belongs to cluster "+ours.GetCluster()+" already") {
+	// An interrupted run may have joined.
+	if err != nil && joinCodeOf(err) != api.AlreadyExists+" "+ours.GetCluster() {
 		return err
 	}
 	return in.start(ctx, h)
@@ -170,9 +170,9 @@ func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error
 
 // redeem runs `peer join` on a host, with further arguments.
 func (in Installer) redeem(ctx context.Context, h Host, token string, args ...string) error {
-	script := "peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() + quote(args...)
-	_, err := h.run(ctx, strings.NewReader(token), script) // other users can read arguments
-	return err
+	script := "PEER_JOIN_CODE=1 peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() + quote(args...)
+	out, err := h.run(ctx, strings.NewReader(token), script) // other users can read arguments
+	return withJoinCode(out, err)
 }
 
 // homeFlags returns the flags that decide where and under which name the machine keeps its membership.

@@ -10,12 +10,10 @@ import (
 	"os/exec"
 	"strings"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 )
-
-// noPeerText is part of the output of a `peer join` that has reached no machine. Over SSH only the text tells.
-const noPeerText = "no peer to join through"
 
 // joinAcrossNAT joins a host that can't reach the addresses which the cluster knows of itself. The addresses that SSH uses may work
 // instead: the host dials those of the cluster's machines, and the cluster calls the host's. undialed is the error of the first attempt.
@@ -42,7 +40,7 @@ func (in Installer) joinAcrossNAT(ctx context.Context, h Host, peer *client.Clie
 
 	err = undialed
 	for _, front := range fronts[:min(len(fronts), maxFronts)] {
-		if err = in.redeem(ctx, h, invited.GetToken(), front); err == nil || !strings.Contains(err.Error(), noPeerText) {
+		if err = in.redeem(ctx, h, invited.GetToken(), front); joinCodeOf(err) != api.MachineUnreachable {
 			return err
 		}
 	}

@@ -92,9 +92,17 @@ func OpenEmpty(cfg Config) (*Home, error) {
 	defer h.Store.Close()
 	name, _ := h.Name()
 	return nil, api.Errorf(api.AlreadyExists,
-		"%s belongs to cluster %s already (as machine %q); run `peer leave --purge` first, or name another --data directory",
-		cfg.Data, h.Log.Cluster(), name)
+		"%s %w (as machine %q); run `peer leave --purge` first, or name another --data directory",
+		cfg.Data, joinedError(h.Log.Cluster().String()), name)
 }
+
+// joinedError holds the ID of the cluster that a data directory belongs to.
+type joinedError string
+
+func (e joinedError) Error() string { return "belongs to cluster " + string(e) + " already" }
+
+// Cluster returns the ID, for callers outside of the daemon.
+func (e joinedError) Cluster() string { return string(e) }
 
 func (h *Home) load(raw []byte) error {
 	g, err := identity.ParseGenesis(raw)

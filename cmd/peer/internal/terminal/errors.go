@@ -41,7 +41,7 @@ var completeCodes = []string{
 	api.AlreadyExists, api.Conflict, api.DataDirCopied, api.DataDirOlder, api.Forbidden, api.Internal, api.Invalid, api.LoginRefused,
 	api.MachineRemoved,
 	api.NameTaken, api.NoRoot, api.NotFound, api.SpecInvalid, api.TimedOut, api.TokenExpired, api.TokenInvalid, api.TokenUsed,
-	api.VolumeUnplaced, api.WrongOwner,
+	api.Unauthorized, api.VolumeUnplaced, api.WrongOwner,
 }
 
 // remedy returns what to do about an error, according to its code. It returns "" if the message already says it.
@@ -49,9 +49,6 @@ func remedy(err error) string {
 	said := (*api.Error)(nil)
 	if !errors.As(err, &said) || len(said.Problems) > 0 || slices.Contains(completeCodes, said.Code) {
 		return ""
-	}
-	if said.Code == api.Unauthorized && strings.Contains(said.Message, " is a member") {
-		return "" // it names a manager, and no credentials would help
 	}
 	doc, _ := api.CodeByName(said.Code)
 	return doc.Do

@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/daemon"
+	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/systemd"
@@ -123,6 +124,9 @@ func joinOrRejoin(c *cobra.Command, cfg daemon.Config, req daemon.JoinRequest) e
 
 	warning, err := daemon.Join(c.Context(), cfg, req)
 	if err != nil {
+		if os.Getenv(joinCodeEnv) != "" {
+			fmt.Fprintln(c.OutOrStdout(), "code:", joinCode(err))
+		}
 		return err
 	}
 	fmt.Fprintln(c.ErrOrStderr(), "This machine has joined the cluster.")
@@ -130,6 +134,21 @@ func joinOrRejoin(c *cobra.Command, cfg daemon.Config, req daemon.JoinRequest) e
 		fmt.Fprintln(c.ErrOrStderr(), warning)
 	}
 	return nil
+}
+
+// joinCodeEnv asks `peer join` to print the code of its failure. `peer machine add` sets it, since the exit code is always 1.
+const joinCodeEnv = "PEER_JOIN_CODE"
+
+// joinCode returns the code of a failed join. If the machine is in a cluster already, that cluster's ID follows.
+func joinCode(err error) string {
+	var joined interface{ Cluster() string }
+	switch {
+	case errors.Is(err, join.ErrNoPeer):
+		return api.MachineUnreachable
+	case errors.As(err, &joined):
+		return api.AlreadyExists + " " + joined.Cluster()
+	}
+	return api.CodeOf(err)
 }
 
 // helperCommand is a command that another program runs: containerd a container's logger, and the peer the guard
