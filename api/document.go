@@ -10,6 +10,8 @@ import (
 // document is one YAML document on its way to a Spec. It is first flattened without regard to its
 // kind, so that the following steps are the same for YAML, JSON and fields.
 type document struct {
+	hasNamespace bool // it names its namespace
+
 	file     string
 	line     int // lines of the file before this document
 	text     string

@@ -63,6 +63,7 @@ func (d *document) meta(c *Catalog) (key Key, note string, ok bool) {
 		return key, "", false
 	}
 	key = Key{Kind: kind.Name, Namespace: values["namespace"], Name: values["name"]}
+	d.hasNamespace = key.Namespace != ""
 	if kind.Namespaced && key.Namespace == "" {
 		key.Namespace = DefaultNamespace
 	}
@@ -70,6 +71,11 @@ func (d *document) meta(c *Catalog) (key Key, note string, ok bool) {
 		d.add(c.CheckKey(key)...)
 	}
 	return key, values["note"], true
+}
+
+// OmitsNamespace reports whether the object is in [DefaultNamespace] only because its document names none.
+func (s Spec) OmitsNamespace() bool {
+	return s.Key.Namespace != "" && s.source != nil && !s.source.hasNamespace
 }
 
 func (d *document) add(problems ...Problem) {

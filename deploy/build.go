@@ -45,6 +45,8 @@ type Session struct {
 	Applied func(*apiv1.ApplyResponse)
 	// Snapshot and NoSnapshot are those of [apiv1.ApplyRequest].
 	Snapshot, NoSnapshot bool
+	// Namespace is that of a Dockerfile's deployment, unless its name has one. Optional.
+	Namespace string
 }
 
 var builders = []string{"docker", "podman", "buildah"}
@@ -209,6 +211,9 @@ func (s Session) Dockerfile(ctx context.Context, dir, name string) ([]*apiv1.Edi
 		return nil, fmt.Errorf("found no compose.yaml or Dockerfile in %s; name another directory, or a file with -f", dir)
 	}
 	name = cmp.Or(name, nameOf(filepath.Base(dir)))
+	if s.Namespace != "" && !strings.Contains(name, "/") {
+		name = s.Namespace + "/" + name
+	}
 	key, err := kinds.Catalog().ParseKey("deployment/" + name)
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose a name with --name", err)

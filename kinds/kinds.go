@@ -56,7 +56,6 @@ func NewCatalog() *api.Catalog {
 
 // missing says what to use instead of kinds that only other systems have.
 var missing = map[string]string{
-	"ns":                      "write namespace. It need not be created: use it in the name of an object, as in pod/shop/web",
 	"daemonset":               "use a Deployment with perMachine: true",
 	"ds":                      "use a Deployment with perMachine: true",
 	"statefulset":             "use a Deployment: each of its pods keeps its name, its address and its volumes",

@@ -126,7 +126,7 @@ func (c *Contexts) Use(name string) error {
 
 // Remove removes a context. If it was the current one, Local becomes current.
 func (c *Contexts) Remove(name string) error {
-	if _, ok := c.Named[name]; !ok {
+	if _, ok := c.Named[name]; !ok || name == Local {
 		return unknown(name)
 	}
 	delete(c.Named, name)
@@ -139,13 +139,22 @@ func (c *Contexts) Remove(name string) error {
 // Rows returns a table of the contexts.
 func (c *Contexts) Rows() [][]string {
 	mark := map[string]string{c.Current: " *"}
-	rows := [][]string{{"CONTEXT", "MACHINES"}, {Local + mark[Local], "this one"}}
+	rows := [][]string{{"CONTEXT", "MACHINES", "NAMESPACE"}, {Local + mark[Local], "this one", c.Named[Local].Namespace}}
 	for _, name := range slices.Sorted(maps.Keys(c.Named)) {
+		if name == Local { // it is only stored for its namespace
+			continue
+		}
 		hosts := fmt.Sprint(c.Named[name].Hosts)
 		if c.Named[name].Login != "" {
 			hosts = fmt.Sprint(loginOf(c.Named[name]).Addresses)
 		}
-		rows = append(rows, []string{name + mark[name], hosts[1 : len(hosts)-1]})
+		rows = append(rows, []string{name + mark[name], hosts[1 : len(hosts)-1], c.Named[name].Namespace})
+	}
+
+	if !slices.ContainsFunc(rows[1:], func(row []string) bool { return row[2] != "" }) {
+		for i := range rows {
+			rows[i] = rows[i][:2]
+		}
 	}
 	return rows
 }

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -27,6 +28,7 @@ func (c *Contexts) KeepLogin(wanted, clusterName string, on Context) (string, er
 	if err := c.checkNew(name); err != nil && !replaces(name) {
 		return "", err
 	}
+	on.Namespace = cmp.Or(on.Namespace, c.Named[name].Namespace)
 	c.Current, c.Named[name] = name, on
 	return name, nil
 }

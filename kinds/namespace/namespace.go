@@ -32,6 +32,7 @@ func Key(name string) api.Key { return api.Key{Kind: kindName, Name: name} }
 
 var table = api.Table{
 	Name: kindName, Plural: "namespaces", Level: 2, Rules: rules,
+	Aliases: []string{"ns"},
 	Columns: []string{"spec.quota.cpu", "spec.quota.memory", "spec.quota.disk", "spec.quota.pods"},
 	Doc: "A Namespace sets limits for the objects in the namespace of its name. A namespace exists without one, as soon as an " +
 		"object names it. Deleting a Namespace removes only the limits.",

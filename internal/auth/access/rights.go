@@ -138,7 +138,7 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 	if own := namespacesWith(n.Right, user); n.Namespace != "" && len(own) > 0 {
 		text += ", only in " + strings.Join(own, ", ")
 		if n.Namespace == api.DefaultNamespace { // the command may have named none
-			text += " (name one, as in " + own[0] + "/NAME; a spec takes namespace:, and a list -n)"
+			text += " (name one with -n " + own[0] + ", or as in " + own[0] + "/NAME; a spec takes namespace:)"
 		}
 	}
 

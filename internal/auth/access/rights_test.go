@@ -143,7 +143,7 @@ func TestEveryObjectOfARequestNeedsTheRight(t *testing.T) {
 
 func TestARefusalNamesWhatWouldHelp(t *testing.T) {
 	for need, want := range map[Need]string{
-		{Right: Change, Namespace: api.DefaultNamespace}: "only in shop (name one, as in shop/NAME; a spec takes namespace:, and a list -n).",
+		{Right: Change, Namespace: api.DefaultNamespace}: "only in shop (name one with -n shop, or as in shop/NAME; a spec takes namespace:).",
 		{Right: Change, Namespace: "bank"}:               "only in shop. Root",
 		{Right: Grant, Namespace: AnyNamespace}:          "people and their keys, the role is needed without --namespace",
 	} {

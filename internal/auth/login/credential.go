@@ -22,6 +22,9 @@ const (
 	invitationPrefix = "sti1-"
 )
 
+// RecoveryLabel precedes the text of a recovery key, so that nobody passes it on as an invitation. The key also works without it.
+const RecoveryLabel = "SECRET-RECOVERY-KEY-"
+
 const (
 	maxText      = 16 << 10
 	maxAddresses = 8
@@ -88,12 +91,13 @@ func checksum(payload []byte) []byte {
 
 // IsCredential reports whether a text begins like a credential.
 func IsCredential(text string) bool {
+	text = strings.TrimPrefix(text, RecoveryLabel)
 	return strings.HasPrefix(text, secretPrefix) || strings.HasPrefix(text, invitationPrefix)
 }
 
 // Parse decodes the text of a credential. Its errors don't quote the text, which may be a secret.
 func Parse(text string) (Credential, error) {
-	text = strings.TrimSpace(text)
+	text = strings.TrimPrefix(strings.TrimSpace(text), RecoveryLabel)
 	if !IsCredential(text) {
 		return Credential{}, api.Errorf(api.TokenInvalid, "this is not a user's token, which begins with %s; create one with `peer user token`",
 			secretPrefix)

@@ -63,6 +63,8 @@ func activityOf(cmd *cobra.Command, args []string) (activity string, brief bool)
 	switch {
 	case slices.Contains(withoutProgress, name) || (cmd.Hidden && activities[name] == "") || isSet("follow") || isSet("watch"):
 		return "", false
+	case name == "apply" && isSet("wait"):
+		return "waiting for the rollout", false
 	case activities[name] == "":
 		return "waiting for the peer", true
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"starling.dev/starling/cmd/peer/internal/cli/local"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
@@ -40,7 +42,15 @@ func runLine(ctx context.Context, c *command.Parts, args []string) int {
 		c.Complete.Register(root) // it visits every command, which would slow down all other starts
 	}
 	root.SetArgs(args)
-	err := c.Keys.ExplainUnmatched(running, root.ExecuteContext(running))
+	if cmd, _, err := root.Find(args); err == nil {
+		command.AcceptSynonyms(cmd)
+	}
+	err := root.ExecuteContext(running)
+	if status := (*exit.Status)(nil); errors.As(err, &status) {
+		status.Err = c.Keys.ExplainUnmatched(running, status.Err)
+	} else {
+		err = c.Keys.ExplainUnmatched(running, err)
+	}
 	stopProgress()
 
 	if failed := out.failure(); failed != nil {

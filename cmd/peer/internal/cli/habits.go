@@ -13,23 +13,21 @@ import (
 	"starling.dev/starling/cmd/peer/internal/cli/specs"
 	"starling.dev/starling/cmd/peer/internal/cli/workloads"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/compose"
 )
 
 // habitCommands returns commands for words that people know from other tools. A word with the same meaning as one of our
 // commands runs that command. Any other word returns an error that says what to use instead. All of them are hidden.
 func habitCommands(c *command.Parts) []*cobra.Command {
-	asYAML := alias(inspect.GetCommand(c), "inspect OBJ")
-	asYAML.Flags().Lookup("output").DefValue = "yaml"
-	_ = asYAML.Flags().Set("output", "yaml") // can't fail, because the flag exists
 	list := []*cobra.Command{
 		alias(inspect.StatusCommand(c), "describe [KIND|OBJ]"),
 		alias(specs.PlanCommand(c), "diff"),
-		before(inspect.GetCommand(c), "ps", "pods"),
-		asYAML,
+		podList(c, "ps"),
+		preset(alias(inspect.GetCommand(c), "inspect OBJ"), "output", "yaml"),
+		alias(inspect.GetCommand(c), "ls [KIND|OBJ]"),
+		alias(cluster.MachineListCommand(c), "cluster-info"),
 		alias(specs.DeleteCommand(c), "rm OBJ... | -f FILE"),
 		alias(specs.RollbackCommand(c), "undelete OBJ"),
-		behind(workloads.SwitchCommand(c), "stop OBJ", "stopped"),
-		behind(workloads.SwitchCommand(c), "start OBJ", "ready"),
 		workloads.ScaleCommand(c),
 		alias(containers.ForwardCommand(c), "port-forward OBJ LOCAL:REMOTE"),
 		alias(inspect.TopCommand(c), "stats"),
@@ -38,18 +36,74 @@ func habitCommands(c *command.Parts) []*cobra.Command {
 		alias(cluster.MachineDrainCommand(c), "drain NAME"), alias(cluster.MachineResumeCommand(c), "uncordon NAME"),
 		versionCommand(c.Build.Version),
 	}
+	subcommands := habitSubcommands(c)
 	for word, instead := range otherwise {
-		list = append(list, otherwiseCommand(word, instead))
+		cmd := otherwiseCommand(word, instead)
+		cmd.AddCommand(subcommands[word]...)
+		list = append(list, cmd)
 	}
 	return list
 }
 
-// before returns a command that runs cmd with fixed arguments before those given.
-func before(cmd *cobra.Command, use string, first ...string) *cobra.Command {
-	run := cmd.RunE
-	cmd.Args = cobra.NoArgs
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, append(first, args...)) }
-	return alias(cmd, use)
+// habitSubcommands returns, for some words of [otherwise], those of their subcommands whose meaning is certain.
+func habitSubcommands(c *command.Parts) map[string][]*cobra.Command {
+	return map[string][]*cobra.Command{
+		"rollout": {
+			preset(preset(alias(workloads.WaitCommand(c), "status OBJ"), "for", "converged"), "timeout", "10m"),
+			alias(specs.RollbackCommand(c), "undo OBJ"),
+			alias(inspect.HistoryCommand(c), "history OBJ"),
+			alias(workloads.RestartCommand(c), "restart OBJ"),
+			behind(workloads.RollCommand(c), "pause OBJ", "pause"),
+		},
+		"compose":   {composeUp(c), composeDown(c), alias(listOf(c, "namespaces"), "ls")},
+		"container": {podList(c, "ls"), alias(containers.LogsCommand(c), "logs OBJ")},
+		"namespace": {alias(listOf(c, "namespaces"), "ls")},
+		"service":   {alias(listOf(c, "services"), "ls"), alias(containers.LogsCommand(c), "logs OBJ"), workloads.ScaleCommand(c)},
+	}
+}
+
+func podList(c *command.Parts, use string) *cobra.Command {
+	cmd := alias(listOf(c, "pods"), use)
+	cmd.Aliases = nil
+	command.Tolerate(cmd, "all", "a")
+	return cmd
+}
+
+// composeUp deploys the project in this directory. It takes no arguments, which Compose would read as services.
+func composeUp(c *command.Parts) *cobra.Command {
+	cmd := alias(specs.DeployCommand(c), "up")
+	cmd.Args = wholeProject
+	return cmd
+}
+
+// composeDown deletes the project in this directory.
+func composeDown(c *command.Parts) *cobra.Command {
+	cmd := alias(specs.DeleteCommand(c), "down")
+	cmd.Args = wholeProject
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if !cmd.Flags().Changed("filename") {
+			for _, file := range compose.Find(".") {
+				err = errors.Join(err, cmd.Flags().Set("filename", file))
+			}
+		}
+		return err
+	}
+	return cmd
+}
+
+func wholeProject(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return fmt.Errorf("unexpected argument %q: `%s` acts on the whole project", args[0], cmd.CommandPath())
+	}
+	return nil
+}
+
+// preset changes the default of a flag.
+func preset(cmd *cobra.Command, name, value string) *cobra.Command {
+	flag := cmd.Flags().Lookup(name)
+	flag.DefValue = value
+	_ = flag.Value.Set(value) // the values are valid constants
+	return cmd
 }
 
 // behind returns a command that runs cmd with one object, followed by fixed arguments.
@@ -84,17 +138,14 @@ var otherwise = map[string]string{
 	"cordon":        "use `peer machine drain NAME` to move all pods away and accept no new ones, and `peer machine resume NAME` to end that",
 	"taint":         "label machines with `peer machine label NAME KEY=VALUE`, and set spec.require in the pods",
 	"api-resources": "use `peer explain KIND`, and `peer explain ?` to list the kinds",
-	"cluster-info":  "use `peer machine ls` to list the machines, and `peer status` for the state of all objects",
 	"info":          "use `peer machine ls` to list the machines, `peer status` for the state of all objects, and `peer doctor` to check this machine",
 	"config":        "use `peer context` to choose a cluster, or a Config (see `peer explain config`) for the settings of containers",
 	"auth":          "use `peer can` to check a right, `peer user` to manage roles, and `peer history` to see who changed what",
 	"attach":        "use `peer logs OBJ -f` to follow the output of a container, or `peer exec -it OBJ -- COMMAND` to run a command in it",
-	"kill":          "use `peer restart OBJ` to restart a pod in place, `peer switch OBJ stopped` to stop it, or `peer delete OBJ` to delete it",
+	"kill":          "use `peer restart OBJ` to restart a pod in place, `peer stop OBJ` to stop it, or `peer delete OBJ` to delete it",
 	"pull":          "machines pull images when a pod needs them; use `peer image load -f FILE` to load one without a registry",
 	"push":          "use `peer image load -f FILE`; the other machines fetch the image from there",
 	"build":         "build images with another tool, and load them with `docker save IMAGE | peer image load -f -`",
-	"logout":        "use `peer context rm NAME`",
-	"whoami":        "use `peer user ls`; it marks you with *",
 	"init":          "use `peer up` to create a cluster on this machine, `peer install` to run it as a service, and `peer invite` to add other machines",
 	"swarm":         "use `peer up` to create a cluster on this machine, `peer invite` to add other machines, and `peer leave` to leave",
 	"server":        "there is no server; run `peer up` on each machine",
@@ -103,12 +154,11 @@ var otherwise = map[string]string{
 	"alloc":         "use `peer get pods -o wide` to see where pods run, and `peer logs OBJ` or `peer exec OBJ -- COMMAND` to look inside",
 	"service":       "use `peer get services` to list services, `peer apply -f FILE` to create them, and `peer roll OBJ 10%` to roll out a deployment",
 	"stack":         "use `peer apply -f compose.yaml` for a Compose file",
-	"compose":       "use `peer apply -f compose.yaml` for a Compose file",
+	"compose":       "use `peer deploy` for a Compose file, and the project's name in other commands, as in `peer logs PROJECT`",
 	"container":     "use `peer get pods` to list pods, and `peer logs OBJ` or `peer exec OBJ -- COMMAND` to look inside",
 	"network":       "all pods are on one network; `peer status machine/NAME --net` shows a machine's part of it",
-	"namespace":     "namespaces need not be created: use one in the name of an object, as in pod/shop/web; `peer get pods -n shop` lists its pods",
+	"namespace":     "namespaces need not be created: name one with -n, as in `peer apply -f FILE -n shop`; `peer get namespaces` lists them",
 	"rename":        "objects can't be renamed: apply the output of `peer get OBJ -o yaml` with another name, and then run `peer delete OBJ`",
-	"ls":            "use `peer get` to list objects, `peer machine ls` for machines, and `peer image ls` for images",
 }
 
 func otherwiseCommand(word, instead string) *cobra.Command {

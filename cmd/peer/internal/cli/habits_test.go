@@ -80,13 +80,13 @@ func TestGetOfKindsOfOtherSystems(t *testing.T) {
 	f.run(t, "get", "nodes", "-o", "name").wantOut(t, "machine/x")
 	f.run(t, "get", "deploy", "-o", "name").wantOut(t, "pod/x")
 	f.run(t, "get", "svc", "-o", "name").wantOut(t, "service/x")
-	f.run(t, "get", "ns").wantErr(t, exit.Error, "It need not be created")
+	f.run(t, "get", "ns", "-o", "name").wantOut(t, "namespace/x")
 	f.run(t, "get", "gone").wantErr(t, exit.Error, `no app, pod or project is named "gone"`)
 }
 
 // A word without a counterpart returns an error that says what to use instead.
 func TestHabitsTellOurWay(t *testing.T) {
-	(&fake{}).run(t, "rollout", "status", "web", "--watch").
+	(&fake{}).run(t, "rollout", "resume", "web", "--watch").
 		wantErr(t, exit.Error, "unknown command `peer rollout`", "`peer roll OBJ 10%|pause|abort`")
 }
 
@@ -94,15 +94,13 @@ func TestHabitsTellOurWay(t *testing.T) {
 func TestWrongFlagsAreSaid(t *testing.T) {
 	for line, want := range map[string]string{
 		"delete web --force":         "`peer delete` has no flag --force: there is no force",
-		"apply --dry-run=client":     "use `peer plan -f FILE`",
+		"restart web --dry-run":      "nothing was done",
 		"wait web --timeout 5":       `--timeout "5": has no unit; write h, m, s or ms after the number, as in 5s`,
 		"invite --ttl 0s":            "--ttl 0s: the value must be greater than 0",
 		"top --for 2m":               "--for 2m: the maximum is 1m",
-		"logs web -p":                "`peer logs` has no flag -p: write --previous",
 		"logs web --tail x":          `--tail "x": write a whole number`,
 		"logs web --tail 9999999999": "the number is too large",
 		"machine frob":               "unknown command `peer machine frob`; the commands are add, balance, demote, drain, label, ls",
-		"secret ls":                  "use `peer get secrets`",
 		"secret reveal db":           "as in `peer secret reveal db password`",
 		"secret set db password=x":   "a value is never an argument",
 		"lab frob":                   "unknown command `peer lab frob`",
@@ -164,5 +162,25 @@ func TestAWorkloadNeedsNoKind(t *testing.T) {
 		}
 		f.run(t, "delete", name).wantOut(t, "changed")
 		wantEdits(t, got, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: want})
+	}
+}
+
+func TestADryRunOnlyPlans(t *testing.T) {
+	for _, line := range []string{
+		"apply -f - --wait", "deploy -f -", "compose up -d -f -", "compose down --file -", "delete web", "scale web 2", "roll web 10%",
+		"stop shop", "start web", "switch web stopped", "run a -d -e A=b --image localhost/a:1", "secret rm db", "volume rm data",
+	} {
+		var applied, planned *apiv1.ApplyRequest
+		f := having(taker(&applied), "deployment/web deployment/shop/web", "")
+		f.plan = func(r *apiv1.ApplyRequest) (*apiv1.PlanResponse, error) {
+			planned = r
+			return &apiv1.PlanResponse{}, nil
+		}
+
+		spec := strings.NewReader("{kind: Config, name: c, spec: {values: {a: b}}}")
+		execute(t, f.serve(t), typed{args: strings.Fields(line + " --dry-run=client"), in: spec}).wantErr(t, exit.OK, "nothing was changed")
+		if applied != nil || len(planned.GetEdits()) != 1 {
+			t.Errorf("%s applies %v, and plans %v", line, applied, planned)
+		}
 	}
 }

@@ -84,17 +84,17 @@ func TestMisspeltErrorCode(t *testing.T) {
 func TestWaitNamesAMissingObjectAtOnce(t *testing.T) {
 	const existing = "deployment/web deployment/shop/db config/wbe"
 	for line, want := range map[string]string{
-		"wbe":                "pod/wbe does not exist yet; did you mean deployment/web? Waiting",
+		"wbe":                "wbe does not exist yet; did you mean deployment/web? Waiting",
 		"pod/web":            "pod/web does not exist yet; did you mean deployment/web?",
 		"deployment/shpo/db": "did you mean deployment/shop/db?",
-		"other":              "pod/other does not exist; waiting for it to be created",
+		"other":              "other does not exist; waiting for it to be created",
 	} {
 		having(watching(gone()), existing, "").run(t, "wait", line, "--timeout", "500ms").wantErr(t, exit.TimedOut, want)
 	}
 
 	f := having(watching(gone()), existing, "deployment/webs")
 	mistyped := f.run(t, "wait", "wbe", "--for", "deleted")
-	mistyped.wantErr(t, exit.OK, "note: pod/wbe does not exist and has no history; did you mean deployment/web?")
+	mistyped.wantErr(t, exit.OK, "note: wbe does not exist and has no history; did you mean deployment/web?")
 	for _, name := range []string{"webs", "deployment/webs"} {
 		if o := f.run(t, "wait", name, "--for", "deleted"); o != (outcome{}) {
 			t.Errorf("waiting for %s, which was deleted: %+v", name, o)

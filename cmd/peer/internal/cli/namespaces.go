@@ -16,12 +16,13 @@ import (
 var namingCommands = []string{
 	"alert", "analyze", "apply", "can", "cp", "delete", "deploy", "diff", "edit", "exec", "forward", "job", "logs", "plan",
 	"port-forward", "restart", "rm", "roll", "rollback", "run", "scale", "secret", "start", "stop", "switch", "undelete", "volume", "wait",
+	"compose", "container", "rollout", "service",
 }
 
 // listingCommands cover many objects unless one is named. They have -n and -A.
 var listingCommands = []string{
 	"alert ls", "apps", "describe", "events", "get", "history", "inspect", "job ls", "ps", "secret ls", "stats", "status", "top",
-	"volume ls", "why",
+	"volume ls", "why", "container ls", "ls", "service ls",
 }
 
 // lenientCommands accept any value for -n, as their first release did.

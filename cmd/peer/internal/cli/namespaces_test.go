@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -65,4 +66,79 @@ func TestTheNamespaceFlagPlacesNames(t *testing.T) {
 		f.run(t, strings.Fields(line)...).wantErr(t, exit.Error, want)
 	}
 	f.run(t, "get", "deployment/blog/web", "-n", "shop", "-o", "name").wantOut(t, "deployment/shop/web")
+}
+
+// inContext runs a command line in the context local of a home directory, whose peer is the fake.
+func (f *fake) inContext(t *testing.T, home, input, line string) outcome {
+	t.Helper()
+	env := map[string]string{"HOME": home, client.SocketEnv: f.serve(t)}
+	var out, errs buffer
+	c := quiet(func(name string) string { return env[name] })
+	c.Term.In, c.Term.Out, c.Term.Errs, c.Clock.Now = strings.NewReader(input), &out, &errs, time.Now
+
+	c.Conn.Peer()
+	delete(env, client.SocketEnv) // the client stays, and the context applies
+	if rest, ok := strings.CutPrefix(line, "button: "); ok {
+		c, line = c.Fork(c.Term.In, &out), rest
+	}
+	code := runLine(t.Context(), c, strings.Fields(line))
+	return outcome{code, out.String(), errs.String()}
+}
+
+func TestADefaultNamespaceMovesNoPrintedName(t *testing.T) {
+	var got *apiv1.ApplyRequest
+	f, home := having(taker(&got), "pod/web pod/shop/web pod/blog/web config/c machine/m1", ""), t.TempDir()
+	f.inContext(t, home, "", "context use local -n shop").wantOut(t, "NAMESPACE", "shop")
+
+	const spec = "{kind: Config, name: c, spec: {values: {a: b}}}"
+	exported := f.inContext(t, home, "", "get config/c -o yaml").out
+	for _, c := range []struct{ line, input, want string }{
+		{"delete web", "", "pod/shop/web"},
+		{"delete pod web", "", "pod/shop/web"},
+		{"delete web -n blog", "", "pod/blog/web"},
+		{"delete blog/web", "", "pod/blog/web"},
+		{"delete pod/web", "", "pod/web"},
+		{"button: delete web", "", "pod/web"},
+		{"secret rm db", "", "secret/shop/db"},
+		{"secret rm secret/db", "", "secret/db"},
+		{"apply -f -", spec, "config/shop/c"},
+		{"delete -f - -n blog", spec, "config/blog/c"},
+		{"apply -f -", exported, "config/c"},
+	} {
+		f.inContext(t, home, c.input, c.line).wantOut(t)
+		if editedKeys(got) != c.want {
+			t.Errorf("%+v changes %s", c, editedKeys(got))
+		}
+	}
+	f.inContext(t, home, exported, "apply -f - -n blog").wantErr(t, exit.Error, "but -n names blog")
+
+	if o := f.inContext(t, home, "", "get pods -o name"); o.out != "pod/shop/web\n" {
+		t.Errorf("the list is %+v", o)
+	}
+	f.inContext(t, home, "", "get pods -A -o name").wantOut(t, "pod/blog/web")
+	f.inContext(t, home, "", "get nodes -o name").wantOut(t, "machine/m1")
+	f.inContext(t, home, "", "context use local -A").wantOut(t)
+	f.inContext(t, home, "", "get pods -o name").wantOut(t, "pod/blog/web")
+}
+
+func TestAProjectIsAName(t *testing.T) {
+	var got *apiv1.ApplyRequest
+	f := having(taker(&got), "deployment/shop/my-db deployment/shop/web job/shop/migrate config/shop/c pod/blog pod/blog/web", "")
+	for line, want := range map[string]string{
+		"stop shop":           "deployment/shop/my-db deployment/shop/web",
+		"stop shop/my_db":     "deployment/shop/my-db",
+		"stop blog":           "pod/blog",
+		"stop namespace/blog": "pod/blog/web",
+		"stop shop -n blog":   "pod/blog/shop",
+	} {
+		f.run(t, strings.Fields(line)...).wantOut(t)
+		if editedKeys(got) != want {
+			t.Errorf("%s changes %s, want %s", line, editedKeys(got), want)
+		}
+	}
+
+	f.run(t, "get", "ns", "-o", "name").wantOut(t, "namespace/blog\nnamespace/default\nnamespace/shop\n")
+	f.run(t, "job", "ls", "-o", "name").wantOut(t, "job/shop/migrate")
+	f.run(t, "switch", "shop", "deleted").wantErr(t, exit.Error, "can only be stopped and started")
+	f.run(t, "delete", "shop").wantErr(t, exit.Error, "shop is a project")
 }

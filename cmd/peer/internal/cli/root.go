@@ -17,13 +17,16 @@ import (
 	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
-const rootHelp = `Starling is a cluster of peers that runs containers. Every machine runs this program;
-there is no server and no leader, so any peer accepts any command.
+const rootHelp = `Starling runs containers on a cluster of peers. Every machine runs this program; there is no server and
+no leader. Any manager accepts any command. A member runs pods, but can't change the cluster.
 
-Write an object as KIND/NAME or KIND/NAMESPACE/NAME. Without KIND, it is the pod of that name or,
-if there is none, the deployment or job.
+  peer deploy       run the Compose file or the Dockerfile of this directory
+  peer apps         see what runs, at which URL, and what is wrong
+  peer why          explain the worst problem
+  peer logs NAME    read the output of an app
 
-The commands that you need first: apply, status, why, logs, plan and rollback.`
+A NAME is an app (web), a project (shop), or an app of a project (shop/web, or web -n shop). A project is a
+namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME.`
 
 func rootCommand(c *command.Parts) *cobra.Command {
 	root := &cobra.Command{
@@ -56,19 +59,20 @@ func addCommands(c *command.Parts, root *cobra.Command) {
 		inspect.StatusCommand(c), inspect.WhyCommand(c), containers.LogsCommand(c), specs.RollbackCommand(c), dashboard.Command(c, runLine))
 	command.AddGroup(root, "Workload",
 		workloads.RunCommand(c), specs.EditCommand(c), specs.DeleteCommand(c), workloads.RestartCommand(c),
-		workloads.SwitchCommand(c), workloads.RollCommand(c), workloads.WaitCommand(c), workloads.JobCommand(c))
+		workloads.StopCommand(c), workloads.StartCommand(c),
+		workloads.SwitchCommand(c), workloads.RollCommand(c), workloads.WaitCommand(c), withList(c, workloads.JobCommand(c)))
 	command.AddGroup(root, "Container",
 		containers.ExecCommand(c), containers.CopyCommand(c), containers.ForwardCommand(c), inspect.TopCommand(c))
 	command.AddGroup(root, "Data",
-		data.ImageCommand(c), data.SecretCommand(c), data.VolumeCommand(c))
+		data.ImageCommand(c), withList(c, data.SecretCommand(c)), data.VolumeCommand(c))
 	command.AddGroup(root, "Inspection",
 		inspect.HistoryCommand(c), inspect.EventsCommand(c), inspect.AnalyzeCommand(c), inspect.MetricsCommand(c),
 		inspect.ExplainCommand(c), inspect.VerifyCommand(c), inspect.DebugCommand(c))
 	command.AddGroup(root, "Cluster",
 		cluster.MachineCommand(c), cluster.InviteCommand(c), cluster.ContextCommand(c), cluster.DoctorCommand(c),
-		cluster.UpgradeCommand(c), cluster.BackupCommand(c), command.Here(cluster.RestoreCommand(c)), cluster.AlertCommand(c))
+		cluster.UpgradeCommand(c), cluster.BackupCommand(c), command.Here(cluster.RestoreCommand(c)), withList(c, cluster.AlertCommand(c)))
 	command.AddGroup(root, "People",
-		people.LoginCommand(c), people.UserCommand(c), people.CanCommand(c))
+		people.LoginCommand(c), people.LogoutCommand(c), people.WhoamiCommand(c), people.UserCommand(c), people.CanCommand(c))
 	c.Computer.AddCommands(c, root)
 
 	const other = "Other"

@@ -105,6 +105,10 @@ func (c *Connection) Credential() (*login.Credential, error) {
 	if err != nil {
 		return nil, api.Errorf(api.TokenInvalid, "%s: %w", name, err)
 	}
+	if credential.Seed == nil {
+		return nil, api.Errorf(api.TokenInvalid, "%s holds an invitation, not a token or the recovery key; "+
+			"unset it, and run `peer login INVITATION`", name)
+	}
 	credential.Keep = func(pinned login.Credential) { c.replaceLogin(name, on.Login, pinned.String()) }
 	return &credential, nil
 }
@@ -165,11 +169,6 @@ func (c *Connection) Author() string {
 		return u.Username
 	}
 	return "root"
-}
-
-// changed writes a change set.
-func (c *Connection) changed(ctx context.Context, message string, edits ...*apiv1.Edit) (*apiv1.ApplyResponse, error) {
-	return c.Peer().Apply(ctx, &apiv1.ApplyRequest{Edits: edits, Message: message, Author: c.Author()})
 }
 
 // GetOne returns the current state of one object.

@@ -52,27 +52,20 @@ var (
 
 // flagHabits says what to use here in place of flags that other tools have.
 var flagHabits = map[string]string{
-	"logs -p":         "write --previous",
-	"logs --selector": "write --label KEY=VALUE, or -l",
-	"get --selector":  "write --label KEY=VALUE, or -l",
-	"--all":           "name the objects, or a file with -f",
-	"--dry-run":       "use `peer plan -f FILE` to see what would change",
-	"--force":         "there is no force; `peer why OBJ` shows what blocks the object, and `peer switch OBJ TARGET --skip STEP` skips that step",
-	"--grace-period":  "set spec.stop.grace of the pod",
-	"--record":        "every change is recorded; -m adds a note",
-	"--kubeconfig":    "write --on NAME or --on ssh://USER@HOST; see `peer context`",
-	"--context":       "write --on NAME or --on ssh://USER@HOST; see `peer context`",
-	"--host":          "write --on NAME or --on ssh://USER@HOST; see `peer context`",
-	"-d":              "pods always run in the background; follow the output with `peer logs OBJ -f`",
-	"--detach":        "pods always run in the background; follow the output with `peer logs OBJ -f`",
-	"--rm":            "use `peer run --restart never` to run a pod once, and `peer delete OBJ` to remove it",
-	"-p":              "use --port NAME=PORT for a port of the pod, and spec.containers.*.hostPorts for a port of its machine",
-	"--publish":       "use --port NAME=PORT for a port of the pod, and spec.containers.*.hostPorts for a port of its machine",
-	"-e":              "write --env NAME=VALUE",
-	"--volume":        "define volumes in a file (see `peer explain pod.spec.volumes`), and run `peer apply -f FILE`",
-	"--name":          "write the name first: peer run NAME --image IMAGE",
-	"--network":       "all pods are on one network",
-	"--follow":        "use -w to keep printing changes",
+	"up -p":          "write -n PROJECT",
+	"down -p":        "write -n PROJECT",
+	"--all":          "name the objects, or a file with -f",
+	"--dry-run":      "it can't tell its result beforehand, so nothing was done",
+	"--force":        "there is no force; `peer why OBJ` shows what blocks the object, and `peer switch OBJ TARGET --skip STEP` skips that step",
+	"--grace-period": "set spec.stop.grace of the pod",
+	"--kubeconfig":   "write --on NAME or --on ssh://USER@HOST; see `peer context`",
+	"--host":         "write --on NAME or --on ssh://USER@HOST; see `peer context`",
+	"run --rm":       "use `peer run --restart never` to run a pod once, and `peer delete OBJ` to remove it",
+	"run -p":         "use --port NAME=PORT for a port of the pod, and spec.containers.*.hostPorts for a port of its machine",
+	"run --publish":  "use --port NAME=PORT for a port of the pod, and spec.containers.*.hostPorts for a port of its machine",
+	"run --volume":   "define volumes in a file (see `peer explain pod.spec.volumes`), and run `peer apply -f FILE`",
+	"run --name":     "write the name first: peer run NAME --image IMAGE",
+	"run --network":  "all pods are on one network",
 }
 
 // FlagError rewrites an error of pflag in Starling's words, with a remedy.
@@ -181,6 +174,4 @@ func AddGroup(root *cobra.Command, name string, commands ...*cobra.Command) {
 // subcommandHabits is like otherwise, for subcommands.
 var subcommandHabits = map[string]string{
 	"secret create": "use `peer secret set SECRET NAME`, which creates the secret if necessary",
-	"secret ls":     "use `peer get secrets`",
-	"secret rm":     "use `peer delete secret/SECRET`, or `peer secret unset SECRET NAME` for one value",
 }

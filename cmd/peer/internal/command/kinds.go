@@ -79,12 +79,17 @@ func (r *Resolver) ParseKey(ctx context.Context, s string) (api.Key, error) {
 	if _, known := all.KindByName(word); known {
 		return r.parseWithKind(all, s)
 	}
+	if word == "ns" && rest != "" { // a namespace may have had this name before it stood for a kind
+		if key, ok := r.workload(ctx, api.Key{Namespace: word, Name: rest}); ok {
+			return key, r.CheckGiven(key)
+		}
+	}
 	if k, ok, _ := all.Counterpart(word); ok {
 		return r.parseWithKind(all, k.Name+"/"+rest)
 	}
 	if key, err := all.ParseKey("pod/" + s); err == nil {
 		if key, ok := r.workload(ctx, key); ok {
-			return r.parseWithKind(all, key.Kind+"/"+s)
+			return key, r.CheckGiven(key)
 		}
 		if err := r.missingWorkload(ctx, key); err != nil {
 			return api.Key{}, err
@@ -102,8 +107,12 @@ func (r *Resolver) parseBare(ctx context.Context, name string) (api.Key, error) 
 
 	key.Namespace = r.NamespaceOfNames()
 	key, ok := r.workload(ctx, key)
-	if !ok {
-		r.unmatched = key
+	if ok {
+		return key, nil
+	}
+
+	r.unmatched = key
+	if _, container := r.sharedPod(ctx, key); container == "" {
 		r.hintAtNamesakes(ctx, key)
 	}
 	return key, nil
@@ -120,6 +129,10 @@ func (r *Resolver) missingWorkload(ctx context.Context, key api.Key) error {
 		return r.misspeltNamespace(ctx, key)
 	}
 
+	if host, container := r.sharedPod(ctx, key); container != "" {
+		return api.Errorf(api.NotFound, "the service %s is no object of its own, but runs in %s; change it in its Compose file", key.Name, host)
+	}
+
 	var names []string
 	for _, o := range got.GetObjects() {
 		if slices.Contains(WorkloadKinds, o.GetKey().GetKind()) {
@@ -133,9 +146,10 @@ func (r *Resolver) missingWorkload(ctx context.Context, key api.Key) error {
 // returns the first, and names the others in a note.
 func (r *Resolver) workload(ctx context.Context, key api.Key) (api.Key, bool) {
 	name, _, _ := strings.Cut(key.Name, "@")
+	revision := key.Name[len(name):]
 	var found []api.Key
 	for _, kind := range WorkloadKinds {
-		candidate := api.Key{Kind: kind, Namespace: key.Namespace, Name: name}
+		candidate := api.Key{Kind: kind, Namespace: fromCompose(key.Namespace), Name: fromCompose(name)}
 		if _, err := r.conn.GetOne(ctx, client.KeyTo(candidate)); err == nil {
 			found = append(found, candidate)
 		}
@@ -147,9 +161,12 @@ func (r *Resolver) workload(ctx context.Context, key api.Key) (api.Key, bool) {
 	for _, other := range found[1:] {
 		r.term.Say("note: this is %s; there is also %s", found[0], other)
 	}
-	key.Kind = found[0].Kind
-	return key, true
+	found[0].Name += revision
+	return found[0], true
 }
+
+// fromCompose returns the name that a Compose project or service has here. No object has an underscore in its name.
+func fromCompose(name string) string { return strings.ReplaceAll(name, "_", "-") }
 
 // hintAtNamesakes names the objects of other namespaces or kinds that have the name of a key.
 func (r *Resolver) hintAtNamesakes(ctx context.Context, key api.Key) {

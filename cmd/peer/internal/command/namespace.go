@@ -35,6 +35,14 @@ func (r *Resolver) Namespace() string {
 	return r.conn.defaultNamespace()
 }
 
+// HasDefault reports whether the context or token has a default namespace.
+func (r *Resolver) HasDefault() bool { return r.conn.defaultNamespace() != "" }
+
+// Outside returns a function that reports whether an item of a list is outside a namespace. None is outside of "".
+func Outside[T interface{ GetKey() *apiv1.Key }](namespace string) func(T) bool {
+	return func(item T) bool { return namespace != "" && item.GetKey().GetNamespace() != namespace }
+}
+
 // NamespaceOf returns the namespace that a list of a kind's objects covers, or "" for all.
 func (r *Resolver) NamespaceOf(kind api.Table) string {
 	if !kind.Namespaced {
@@ -67,6 +75,14 @@ func (e *NamespaceConflict) Error() string {
 	return fmt.Sprintf("%s is in the namespace %s, but -n names %s; leave one of them out", e.Key, e.Key.Namespace, e.Given)
 }
 
+// CheckGiven fails if -n names another namespace than that of a key.
+func (r *Resolver) CheckGiven(key api.Key) error {
+	if r.given != "" && key.Namespace != "" && key.Namespace != r.given {
+		return &NamespaceConflict{Key: key, Given: r.given}
+	}
+	return nil
+}
+
 // parseWithKind parses KIND/NAME or KIND/NAMESPACE/NAME. Only -n moves KIND/NAME out of the namespace "default". The default
 // of a context does not, because messages name objects in that form, and people paste them.
 func (r *Resolver) parseWithKind(all *api.Catalog, s string) (api.Key, error) {
@@ -74,8 +90,8 @@ func (r *Resolver) parseWithKind(all *api.Catalog, s string) (api.Key, error) {
 	if err != nil || key.Namespace == "" || r.given == "" {
 		return key, err
 	}
-	if strings.Count(s, "/") == 2 && key.Namespace != r.given {
-		return api.Key{}, &NamespaceConflict{Key: key, Given: r.given}
+	if strings.Count(s, "/") == 2 {
+		return key, r.CheckGiven(key)
 	}
 
 	key.Namespace = r.given

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,7 @@ import (
 // OneObject parses the arguments of commands that take one object: OBJ, or KIND NAME. A Compose service that runs in
 // the pod of another stands for their deployment.
 func (r *Resolver) OneObject(ctx context.Context, args []string) (*apiv1.Key, error) {
-	key, err := r.exactObject(ctx, args)
+	key, err := r.ExactObject(ctx, args)
 	if shared, own := r.hostOf(ctx, args, key, err); own != "" {
 		r.term.Say("note: %s shares its pod with other services; this is %s", args[0], shared)
 		return client.KeyTo(shared), nil
@@ -26,7 +27,7 @@ func (r *Resolver) OneObject(ctx context.Context, args []string) (*apiv1.Key, er
 	return key, err
 }
 
-// hostOf takes the result of exactObject. If that found nothing for a name without a kind, it returns the deployment in
+// hostOf takes the result of ExactObject. If that found nothing for a name without a kind, it returns the deployment in
 // which a Compose service of the name runs, and its container. Otherwise, the container is "".
 func (r *Resolver) hostOf(ctx context.Context, args []string, key *apiv1.Key, err error) (host api.Key, container string) {
 	if err == nil && client.KeyOf(key) != r.unmatched {
@@ -37,16 +38,21 @@ func (r *Resolver) hostOf(ctx context.Context, args []string, key *apiv1.Key, er
 		return host, ""
 	}
 
-	service.Kind = "Deployment"
-	host, container = compose.SharedPod(ctx, r.conn.Peer(), service)
+	host, container = r.sharedPod(ctx, service)
 	if container != "" {
 		r.unmatched = api.Key{}
 	}
 	return host, container
 }
 
-// exactObject parses OBJ, or KIND NAME.
-func (r *Resolver) exactObject(ctx context.Context, args []string) (*apiv1.Key, error) {
+// sharedPod is [compose.SharedPod] for the service with the namespace and name of a key.
+func (r *Resolver) sharedPod(ctx context.Context, key api.Key) (host api.Key, container string) {
+	service := api.Key{Kind: "Deployment", Namespace: fromCompose(key.Namespace), Name: fromCompose(key.Name)}
+	return compose.SharedPod(ctx, r.conn.Peer(), service)
+}
+
+// ExactObject is like OneObject, but a Compose service never stands for the deployment of another.
+func (r *Resolver) ExactObject(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) > 1 {
 		named := r.WithKind(ctx, args)
 		if len(named) > 1 {
@@ -81,7 +87,7 @@ func (r *Resolver) OnePod(ctx context.Context, args []string, container *string)
 
 // OneWorkload is like oneObject, but also chooses the container of a Compose service that shares a deployment.
 func (r *Resolver) OneWorkload(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
-	key, err := r.exactObject(ctx, args)
+	key, err := r.ExactObject(ctx, args)
 	shared, own := r.hostOf(ctx, args, key, err)
 	if kinds.Catalog().Table(key.GetKind()).Children != "" {
 		shared, own = compose.SharedPod(ctx, r.conn.Peer(), client.KeyOf(key))
@@ -104,11 +110,24 @@ func (r *Resolver) AnyObject(ctx context.Context, args []string) (*apiv1.Key, er
 // SomeObjects is like anyObject, but also accepts a kind, which means all objects of that kind.
 func (r *Resolver) SomeObjects(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) == 1 {
-		if k, ok := r.Kind(ctx, args[0]); ok {
+		k, ok := r.Kind(ctx, args[0])
+		if other, isWord, _ := kinds.Catalog().Counterpart(args[0]); !ok && isWord {
+			k, ok = other, !r.IsTaken(ctx, args[0])
+		}
+		if ok {
 			return &apiv1.Key{Kind: k.Name, Namespace: r.NamespaceOf(k)}, nil
 		}
 	}
 	return r.AnyObject(ctx, args)
+}
+
+// IsTaken reports whether a kind or a workload has a name. They take precedence over the words of other systems.
+func (r *Resolver) IsTaken(ctx context.Context, name string) bool {
+	_, isKind := r.Kind(ctx, name)
+	return isKind || slices.ContainsFunc(WorkloadKinds, func(kind string) bool {
+		_, err := r.conn.GetOne(ctx, &apiv1.Key{Kind: kind, Namespace: r.NamespaceOfNames(), Name: name})
+		return err == nil
+	})
 }
 
 // WithKind converts KIND NAME..., as other tools write it, to KIND/NAME.... It returns any other arguments unchanged.

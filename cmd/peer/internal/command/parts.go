@@ -26,6 +26,8 @@ type Parts struct {
 	Conn     *Connection
 	Keys     *Resolver
 	Complete *Completer
+
+	dryRun dryRun
 }
 
 // NewParts returns the parts for one command line. They connect to a peer only when a command needs it.
@@ -46,9 +48,15 @@ func (c *Parts) Passphrase(prompt string) (string, error) {
 	return c.Term.AskHidden(prompt)
 }
 
-// Change writes a change set and prints the result.
+// Change writes a change set and prints the result. In a dry run, it prints the plan instead.
 func (c *Parts) Change(ctx context.Context, message string, edits ...*apiv1.Edit) error {
-	done, err := c.Conn.changed(ctx, message, edits...)
+	req := &apiv1.ApplyRequest{Edits: edits, Message: message, Author: c.Conn.Author()}
+	if c.dryRun {
+		_, err := c.Plan(ctx, req, "")
+		return err
+	}
+
+	done, err := c.Conn.Peer().Apply(ctx, req)
 	if err != nil {
 		return err
 	}

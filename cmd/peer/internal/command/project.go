@@ -29,6 +29,8 @@ func (r *Resolver) Project(ctx context.Context, args []string) (namespace string
 			return "", false
 		}
 	}
+
+	r.unmatched = api.Key{}
 	return namespace, true
 }
 
@@ -50,6 +52,7 @@ func (r *Resolver) projectName(ctx context.Context, args []string) (namespace st
 	if _, isKind := r.Kind(ctx, word); isKind {
 		return "", nil
 	}
+	word = fromCompose(word)
 	for _, kind := range WorkloadKinds {
 		namesakes = append(namesakes, api.Key{Kind: kind, Namespace: r.NamespaceOfNames(), Name: word})
 	}

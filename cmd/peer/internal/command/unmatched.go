@@ -3,13 +3,11 @@ package command
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // Shown returns an object's name for a message. A bare name that no workload has gets no kind.
@@ -27,11 +25,7 @@ func (r *Resolver) ExplainUnmatched(ctx context.Context, err error) error {
 		return err
 	}
 
-	explained := r.unmatchedError(ctx, key)
-	if status := (*exit.Status)(nil); explained != nil && errors.As(err, &status) {
-		return &exit.Status{Code: status.Code, Err: explained}
-	}
-	return cmp.Or(explained, err)
+	return cmp.Or(r.unmatchedError(ctx, key), err)
 }
 
 // unmatchedError says what else has the name of a missing pod, or a similar one. It returns nil if that pod has existed.
@@ -54,7 +48,7 @@ func (r *Resolver) unmatchedError(ctx context.Context, key api.Key) error {
 	if key.Namespace != api.DefaultNamespace {
 		return noWorkload(key, advice)
 	}
-	return api.Errorf(api.NotFound, "no app, pod or project is named %q%s", key.Name, cmp.Or(advice, "; `peer status` lists what runs"))
+	return api.Errorf(api.NotFound, "no app, pod or project is named %q%s", key.Name, cmp.Or(advice, "; `peer apps` lists what runs"))
 }
 
 // noWorkload returns the error for a name that its namespace lacks. The advice may be empty.

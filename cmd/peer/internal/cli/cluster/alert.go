@@ -23,7 +23,7 @@ import (
 func AlertCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "alert", Short: "Test and silence alerts",
-		Long: "Alerts are declared in specs; see `peer explain alert`. `peer get alerts` lists them.",
+		Long: "Alerts are declared in specs; see `peer explain alert`.",
 	})
 	cmd.AddCommand(alertTestCommand(c), alertSilenceCommand(c), alertUnsilenceCommand(c))
 	return cmd

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -19,33 +20,77 @@ func ContextCommand(c *command.Parts) *cobra.Command {
 			"`peer login` adds a context for a user, and `peer context add` one that works as root over SSH.\n" +
 			"They use the current context, unless --on or $" + command.OnEnv + " names another. The context `local` is this machine.",
 	})
-	edit := func(use, short, example string, least int, do func(context.Context, *remote.Contexts, []string) error) {
-		cmd.AddCommand(&cobra.Command{Use: use, Short: short, Example: "  peer context " + example, RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) < least || len(args) > least && !strings.HasSuffix(use, "...") {
-				return fmt.Errorf("write %s", cmd.UseLine())
-			}
-			all, err := remote.Load(c.Env)
-			if err == nil && do != nil {
-				if err = do(cmd.Context(), all, args); err == nil {
-					err = all.Save()
-				}
-			}
-			if err == nil {
-				c.Term.Print(c.Term.Style().Table(all.Rows()))
-			}
-			return err
-		}})
-	}
-	edit("ls", "List the contexts; the current one is marked *", "ls", 0, nil)
-	edit("add NAME USER@HOST...", "Name a cluster and use it; one host is enough to find the others", "add shop root@m1", 2,
+	add := contextCommand(c, "add NAME USER@HOST...", 2,
 		func(ctx context.Context, all *remote.Contexts, args []string) error {
 			return all.Add(ctx, args[0], args[1:])
 		})
-	edit("use NAME", "Choose the current context", "use shop", 1,
-		func(_ context.Context, all *remote.Contexts, args []string) error { return all.Use(args[0]) })
-	edit("rm NAME", "Forget a context; its cluster is not changed", "rm shop", 1,
-		func(_ context.Context, all *remote.Contexts, args []string) error { return all.Remove(args[0]) })
+	add.Short, add.Example = "Name a cluster and use it; one host is enough to find the others", "  peer context add prod root@m1"
+
+	use := contextCommand(c, "use NAME", 1, func(_ context.Context, all *remote.Contexts, args []string) error { return all.Use(args[0]) })
+	use.Short, use.Long = "Choose the current context, and its default namespace", defaultNamespaceHelp
+	use.Example = "  peer context use prod\n  peer context use prod -n shop\n  peer context use prod -A"
+	for _, sub := range []*cobra.Command{add, use} {
+		sub.Flags().StringP("namespace", "n", "", "from now on, commands without -n use the namespace of this `NAME`")
+	}
+	use.Flags().BoolP("all-namespaces", "A", false, "remove the context's default namespace")
+	use.MarkFlagsMutuallyExclusive("namespace", "all-namespaces")
+
+	list := contextCommand(c, "ls", 0, nil)
+	list.Short, list.Example, list.Aliases = "List the contexts; the current one is marked *", "  peer context ls", []string{"list"}
+
+	rm := contextCommand(c, "rm NAME", 1, func(_ context.Context, all *remote.Contexts, args []string) error { return all.Remove(args[0]) })
+	rm.Short, rm.Example = "Forget a context; its cluster is not changed", "  peer context rm prod"
+
+	cmd.AddCommand(add, use, list, rm)
 	return cmd
+}
+
+const defaultNamespaceHelp = `Choose the current context. With -n, also give it a default namespace.
+
+The default applies to bare names such as web, to lists, and to specs that name no namespace. It does not apply to
+KIND/NAME, so a name that you copy from a message always means the same object. Nor does it rename a Compose project.`
+
+// contextCommand returns a command that edits the contexts, unless edit is nil, and lists them.
+func contextCommand(c *command.Parts, use string, least int, edit func(context.Context, *remote.Contexts, []string) error) *cobra.Command {
+	return &cobra.Command{Use: use, RunE: func(cmd *cobra.Command, args []string) error {
+		if len(args) < least || (len(args) > least && !strings.HasSuffix(use, "...")) {
+			return fmt.Errorf("write %s", cmd.UseLine())
+		}
+		all, err := remote.Load(c.Env)
+		if err != nil {
+			return err
+		}
+
+		if edit != nil {
+			if err := cmp.Or(edit(cmd.Context(), all, args), setDefaultNamespace(cmd, all)); err != nil {
+				return err
+			}
+			if err := all.Save(); err != nil {
+				return err
+			}
+		}
+		c.Term.Print(c.Term.Style().Table(all.Rows()))
+		return nil
+	}}
+}
+
+// setDefaultNamespace applies -n or -A to the current context.
+func setDefaultNamespace(cmd *cobra.Command, all *remote.Contexts) error {
+	current := all.Named[all.Current]
+	switch flags := cmd.Flags(); {
+	case flags.Changed("namespace"):
+		current.Namespace = flags.Lookup("namespace").Value.String()
+		if err := command.CheckNamespace("-n", current.Namespace); err != nil {
+			return err
+		}
+	case flags.Changed("all-namespaces"):
+		current.Namespace = ""
+	default:
+		return nil
+	}
+
+	all.Named[all.Current] = current
+	return nil
 }
 
 // RelayCommand is the other end of --on.

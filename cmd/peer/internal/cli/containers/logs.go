@@ -20,7 +20,7 @@ import (
 
 const logsHelp = `Print the output of a container, on any machine of the cluster; for a deployment or job, of one of its pods.
 
-With --all, for namespace/NAME (a Compose project) and with --label, print the output of all pods as one stream, in the order
+With --all, for a project and with --label, print the output of all pods as one stream, in the order
 of time. That includes pods which moved, were stopped or were deleted within a day, and with -f, pods that start later.
 A stream covers one namespace. With --all, --tail counts the lines of each pod; for a namespace or a label, of the whole stream.
 
@@ -32,11 +32,14 @@ func LogsCommand(c *command.Parts) *cobra.Command {
 	var since string
 	var labels []string
 	cmd := &cobra.Command{
-		Use: "logs OBJ", Short: "Print the output of containers, or the requests of a site", Long: logsHelp,
+		Use: "logs OBJ|PROJECT", Short: "Print the output of containers, or the requests of a site", Long: logsHelp,
 		Example: "  peer logs web -f --tail 20\n  peer logs web --previous\n  peer logs web --all --since 1h --grep 'error|panic'\n" +
-			"  peer logs namespace/shop -f\n  peer logs -l tier=backend\n  peer logs site/shop -f",
+			"  peer logs shop -f\n  peer logs -l tier=backend\n  peer logs site/shop -f",
 		Args: func(cmd *cobra.Command, args []string) error {
-			return command.ObjectArgs(1-min(len(labels), 1), 1)(cmd, args)
+			if len(labels) > 0 || c.Keys.Namespace() != "" {
+				return command.ObjectArgs(0, 1)(cmd, args)
+			}
+			return command.ObjectArgs(1, 1)(cmd, args)
 		},
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -55,7 +58,7 @@ func LogsCommand(c *command.Parts) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&r.req.Container, "container", "c", "", "the container, if the pod has several; with --all, '*' selects all")
 	f.BoolVarP(&r.req.Follow, "follow", "f", false, "keep printing new output, also after restarts")
-	f.BoolVar(&r.req.Previous, "previous", false, "print the output from before the last restart")
+	f.BoolVarP(&r.req.Previous, "previous", "p", false, "print the output from before the last restart")
 	f.Int32Var(&r.req.Tail, "tail", 0, "only the last `N` lines (default: all); with 0 and -f, only new lines")
 	f.StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
 	f.StringVar(&r.req.Grep, "grep", "", "only the lines that match this regular expression; a `PATTERN` that begins with (?i) ignores case")

@@ -20,6 +20,9 @@ import (
 
 // run finds out whose output the arguments ask for, and prints it.
 func (r *logReader) run(ctx context.Context, args []string) (err error) {
+	if namespace := r.c.Keys.Namespace(); len(args) == 0 && namespace != "" {
+		return r.printNamespace(ctx, namespace)
+	}
 	if len(args) == 0 {
 		return r.printLabeled(ctx)
 	}
@@ -45,18 +48,18 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	default:
 		err = r.printOne(ctx)
 	}
-	if !client.Is(err, api.NotFound) {
+	if !client.Is(err, api.NotFound) && !client.Is(err, api.Forbidden) { // a project's user may not read the namespace default
 		return err
 	}
 
-	if r.findEnded(ctx, args) {
+	if client.Is(err, api.NotFound) && r.findEnded(ctx, args) {
 		if !merged {
 			r.c.Term.Say("%s is not running; this is its output from before", client.KeyOf(r.req.GetKey()))
 		}
 		return r.printMerged(ctx, merged)
 	}
-	if r.isProject(ctx, args) {
-		return r.printNamespace(ctx, args[0])
+	if project, ok := keys.Project(ctx, args); ok {
+		return r.printNamespace(ctx, project)
 	}
 	return keys.WithSuggestion(ctx, r.req.GetKey(), err)
 }
@@ -156,13 +159,4 @@ func (r *logReader) object(ctx context.Context) *apiv1.Object {
 	}
 	o, _ := r.c.Conn.GetOne(ctx, r.req.GetKey()) // the request for its logs reports the error
 	return o
-}
-
-// isProject reports whether the argument names no workload, but a namespace with pods.
-func (r *logReader) isProject(ctx context.Context, args []string) bool {
-	if len(args) != 1 || strings.Contains(args[0], "/") || r.object(ctx) != nil {
-		return false
-	}
-	got, _ := r.c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: args[0]}) // the first error stands
-	return slices.ContainsFunc(got.GetObjects(), func(o *apiv1.Object) bool { return o.GetKey().GetNamespace() == args[0] })
 }

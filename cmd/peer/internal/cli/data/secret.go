@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/client/secrets"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/logs"
 )
 
 // SecretCommand returns `peer secret`.
@@ -16,7 +17,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "secret", Short: "Manage passwords, keys and certificates",
 		Long: "A secret holds named values. A container uses one in its environment, as ${secret/db:password}, or mounts all of\n" +
-			"them as files. Write a secret of another namespace as NAMESPACE/SECRET. `peer get secrets` lists them, and\n`peer delete secret/NAME` erases one.",
+			"them as files. Write a secret of another namespace as NAMESPACE/SECRET, or use -n.",
 	})
 	add := func(use, short, example string, do func(secrets.Secret, context.Context, string) error) *cobra.Command {
 		sub := &cobra.Command{Use: use, Short: short, Example: "  peer secret " + example, RunE: func(cmd *cobra.Command, args []string) error {
@@ -26,7 +27,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 			case len(args) > want, cmd.Name() == "set" && strings.Contains(args[1], "="):
 				return fmt.Errorf("write %s; a value is never an argument", cmd.UseLine())
 			}
-			key, err := c.Keys.OfKind(cmd.Context(), "Secret", args[0])
+			key, err := c.Keys.OfKind(cmd.Context(), "Secret", secretName(args[0]))
 			if err != nil {
 				return err
 			}
@@ -56,5 +57,14 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 	add("reveal SECRET NAME", "Print a value", "reveal db password", secrets.Secret.Reveal)
 	add("check SECRET", "Check that every machine has the values, or has erased them", "check db",
 		func(s secrets.Secret, ctx context.Context, _ string) error { return s.Check(ctx) })
+	cmd.AddCommand(removeCommand(c, "Secret", "Erase a secret with all its values, for good", "  peer secret rm db"))
 	return cmd
+}
+
+// secretName adds the kind to the names of the cluster's own secrets, so that a default namespace does not move them.
+func secretName(name string) string {
+	if name == "registries" || name == logs.Shipping {
+		return "secret/" + name
+	}
+	return name
 }

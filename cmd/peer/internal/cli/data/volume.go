@@ -18,18 +18,21 @@ import (
 func VolumeCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "volume", Short: "Move, back up and restore the data of pods",
-		Long: "Volumes are declared in specs; see `peer explain volume`. `peer get volumes` lists them, and\n`peer delete volume/NAME` deletes one. Write a volume of another namespace as NAMESPACE/VOLUME.",
+		Long: "Volumes are declared in specs; see `peer explain volume`. `peer get volumes` lists them.\n" +
+			"Write a volume of another namespace as NAMESPACE/VOLUME, or use -n.",
 	})
 	var output, at, as string
 	var plan, deleted bool
 	list := &cobra.Command{
-		Use: "ls", Short: "List the data on all machines: homes, copies, snapshots, and data that was set aside",
+		Use: "ls", Aliases: []string{"list"},
+		Short:   "List the data on all machines: homes, copies, snapshots, and data that was set aside",
 		Example: "  peer volume ls", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			got, err := c.Conn.Peer().Volumes(cmd.Context(), &apiv1.VolumesRequest{})
 			if err != nil {
 				return err
 			}
+			got.Data = slices.DeleteFunc(got.Data, command.Outside[*apiv1.VolumeData](c.Keys.Namespace()))
 			got.Data = slices.DeleteFunc(got.Data, func(d *apiv1.VolumeData) bool { return deleted && d.GetRole() != "deleted" })
 			if len(got.GetView().GetUnreachable()) > 0 {
 				defer c.Term.Say("The data on unreachable machines is not listed; `peer get volumes` shows every home.")
@@ -39,7 +42,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	}
 	list.Flags().BoolVar(&deleted, "deleted", false, "only the data of deleted volumes, which a rollback brings back")
 	c.Term.TableFlag(list, &output)
-	cmd.AddCommand(list)
+	cmd.AddCommand(list, removeCommand(c, "Volume", "Delete a volume; its data is kept for another 24 hours", "  peer volume rm db-0-data"))
 	type action = func(volumes.Volume, context.Context, string) error
 	add := func(use, short, example string, do action) *cobra.Command {
 		sub := &cobra.Command{Use: use, Short: short, Example: "  peer volume " + example, RunE: func(cmd *cobra.Command, args []string) error {

@@ -37,6 +37,8 @@ func AnalyzeCommand(c *command.Parts) *cobra.Command {
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case len(args) == 0 && c.Keys.GivenNamespace() != "":
+				return errors.New("without an object, the figures are those of the whole cluster; name one, or leave out -n")
 			case len(args) == 0:
 				return analyzeCluster(cmd.Context(), c, a)
 			case a.churn || a.since != "":

@@ -1,6 +1,8 @@
 package inspect
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
@@ -16,13 +18,13 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 	var loop, since, output string
 	var authors api.Authors
 	cmd := &cobra.Command{
-		Use: "events [OBJ]", Short: "List the results of steps",
+		Use: "events [OBJ|PROJECT]", Short: "List the results of steps",
 		Long:              "List the results of steps on all machines, oldest first, and when this machine found others silent or back.",
 		Example:           "  peer events web -f",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := c.Keys.AnyObject(cmd.Context(), args)
+			key, err := eventsKey(cmd.Context(), c.Keys, args)
 			if err != nil {
 				return err
 			}
@@ -41,7 +43,11 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 			}
 			defer events.Close()
 			any := false
-			for ; events.Receive(); any = true {
+			for events.Receive() {
+				if command.Outside[*apiv1.Event](key.GetNamespace())(events.Msg()) {
+					continue
+				}
+				any = true
 				if err := printEvent(c.Term, events.Msg(), output); err != nil {
 					return err
 				}
@@ -58,6 +64,14 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 	byAuthors(cmd, &authors)
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
 	return cmd
+}
+
+// eventsKey returns the object that the arguments name. For a project, the key has only a namespace.
+func eventsKey(ctx context.Context, keys *command.Resolver, args []string) (*apiv1.Key, error) {
+	if project, ok := keys.Project(ctx, args); ok {
+		return &apiv1.Key{Namespace: project}, nil
+	}
+	return keys.AnyObject(ctx, args)
 }
 
 func printEvent(t *terminal.Terminal, e *apiv1.Event, output string) error {

@@ -16,7 +16,9 @@ import (
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
 )
 
 // GetCommand returns `peer get`.
@@ -26,11 +28,16 @@ func GetCommand(c *command.Parts) *cobra.Command {
 	var follow bool
 	var authors api.Authors
 	cmd := &cobra.Command{
-		Use: "get [KIND|OBJ]", Short: "List and print objects",
+		Use: "get [KIND|OBJ|PROJECT]", Short: "List and print objects",
+		Long: "List the objects of a kind or a project, or print one. `peer get namespaces` lists the projects too; as YAML or JSON,\n" +
+			"it prints only the namespaces that have a spec.",
 		Example:           "  peer get pods -o wide\n  peer get web -o yaml\n  peer get web --at 3\n  peer get pods -w --not-by 'loop:*'",
 		Args:              command.ObjectArgs(0, 2),
 		ValidArgsFunction: c.Complete.GetArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if other := listOfNonObjects(cmd, c.Keys, args); other != nil {
+				return other.RunE(cmd, nil)
+			}
 			req, err := getRequest(cmd.Context(), c.Keys, args)
 			if err != nil {
 				return err
@@ -58,20 +65,13 @@ func GetCommand(c *command.Parts) *cobra.Command {
 			p := c.Conn.Peer()
 			got, err := p.Get(cmd.Context(), req)
 			if client.Is(err, api.NotFound) && len(args) == 1 {
-				got, err = getCounterpart(cmd.Context(), c.Keys, p, req, args[0], err)
+				err = mistakenKind(cmd.Context(), c.Keys, req, args[0], err)
 			}
 			if err != nil {
 				key := &apiv1.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
 				return c.Keys.WithSuggestion(cmd.Context(), key, err)
 			}
-			if got.Objects, err = labelled(got.GetObjects(), labels); err != nil {
-				return err
-			}
-			c.Keys.Knowing(cmd.Context(), got.GetObjects())
-			if output == "" || output == "wide" {
-				markAsleep(cmd.Context(), p, req, got.GetObjects())
-			}
-			return printObjects(c.Term, got, output, req.GetName() != "")
+			return showObjects(cmd.Context(), c, req, got, labels, output)
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "json, yaml, wide or name")
@@ -82,6 +82,48 @@ func GetCommand(c *command.Parts) *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("watch", "at")
 	cmd.MarkFlagsMutuallyExclusive("watch", "label")
 	return cmd
+}
+
+// listOfNonObjects returns the command for `get events` or `get images`, with the same -o, or nil.
+func listOfNonObjects(cmd *cobra.Command, keys *command.Resolver, args []string) *cobra.Command {
+	if len(args) != 1 || (args[0] != "events" && args[0] != "images") || keys.IsTaken(cmd.Context(), args[0]) {
+		return nil
+	}
+	if slices.ContainsFunc([]string{"at", "label", "watch", "by", "not-by"}, cmd.Flags().Changed) {
+		return nil
+	}
+
+	other, _, err := cmd.Root().Find(args)
+	if err != nil || other.Flags().Set("output", cmd.Flag("output").Value.String()) != nil {
+		return nil
+	}
+	return other
+}
+
+// showObjects completes and filters the answer to a request, and prints it.
+func showObjects(
+	ctx context.Context, c *command.Parts, req *apiv1.GetRequest, got *apiv1.GetResponse, labels []string, output string,
+) (err error) {
+	isTable, one := output == "" || output == "wide", req.GetName() != ""
+	if selector.Is(api.Key{Kind: req.GetKind()}) && !one && (isTable || output == "name") {
+		if got.Objects, err = withProjects(ctx, c.Conn.Peer(), got.GetObjects()); err != nil {
+			return err
+		}
+	}
+	if got.Objects, err = labelled(got.GetObjects(), labels); err != nil {
+		return err
+	}
+
+	c.Keys.Knowing(ctx, got.GetObjects())
+	if isTable {
+		markAsleep(ctx, c.Conn.Peer(), req, got.GetObjects())
+	}
+	if output == "yaml" && c.Keys.HasDefault() {
+		c.Term.Print(qualifiedYAML(got.GetObjects(), one))
+		c.Term.View(got.GetView())
+		return nil
+	}
+	return printObjects(c.Term, got, output, one)
 }
 
 // markAsleep replaces the phase of the pods that sleep, for a table. Only the findings of their machines tell which do.
@@ -117,11 +159,15 @@ func labelled(list []*apiv1.Object, labels []string) ([]*apiv1.Object, error) {
 	return list, nil
 }
 
-// getRequest parses the arguments: nothing, KIND, OBJ, or KIND NAME.
+// getRequest parses the arguments: nothing, KIND, PROJECT, OBJ, or KIND NAME.
 func getRequest(ctx context.Context, r *command.Resolver, args []string) (*apiv1.GetRequest, error) {
 	req := &apiv1.GetRequest{Namespace: r.Namespace()}
 	if len(args) == 0 || len(args) == 1 && args[0] == "all" { // "all" is a habit from other tools
 		return req, nil
+	}
+	_, isKind, _ := kinds.Catalog().Counterpart(strings.Join(args, " "))
+	if project, ok := r.Project(ctx, args); ok && !isKind {
+		return &apiv1.GetRequest{Namespace: project}, nil
 	}
 	key, err := r.SomeObjects(ctx, args)
 	if conflict := (*command.NamespaceConflict)(nil); errors.As(err, &conflict) { // here, -n has always won
@@ -137,27 +183,17 @@ func getRequest(ctx context.Context, r *command.Resolver, args []string) (*apiv1
 	return req, nil
 }
 
-// getCounterpart lists the objects of the kind that another system's word means. It is called when no pod has that name.
-func getCounterpart(
-	ctx context.Context, r *command.Resolver, p *client.Client, req *apiv1.GetRequest, word string, none error,
-) (*apiv1.GetResponse, error) {
+// mistakenKind returns the error for a word that names no object and may be meant as a kind. Otherwise, it returns none.
+func mistakenKind(ctx context.Context, r *command.Resolver, req *apiv1.GetRequest, word string, none error) error {
 	all := r.Known(ctx)
-	k, ok, instead := all.Counterpart(word)
-	switch {
-	case ok:
-		req.Kind, req.Name = k.Name, ""
-		if !k.Namespaced {
-			req.Namespace = ""
-		}
-		return p.Get(ctx, req)
-	case instead != "":
-		return nil, errors.New(all.Unknown(word))
+	if _, _, instead := all.Counterpart(word); instead != "" {
+		return errors.New(all.Unknown(word))
 	}
 	missing := api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
 	if kind := nearestKind(all, word); kind != "" && !strings.Contains(word, "/") && r.DidYouMean(ctx, missing) == "" {
-		return nil, fmt.Errorf("%q is neither a workload nor a kind; did you mean `peer get %s`?", word, kind)
+		return fmt.Errorf("%q is neither a workload nor a kind; did you mean `peer get %s`?", word, kind)
 	}
-	return nil, none
+	return none
 }
 
 // nearestKind returns the singular or plural of the kind that a word resembles, or "".

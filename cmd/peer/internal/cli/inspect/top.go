@@ -36,6 +36,10 @@ func TopCommand(c *command.Parts) *cobra.Command {
 
 			ask := func(ctx context.Context) (frame, error) {
 				got, err := c.Conn.Peer().Top(ctx, &apiv1.TopRequest{WindowMs: window.Milliseconds()})
+				if err == nil {
+					got.Containers = slices.DeleteFunc(got.Containers, command.Outside[*apiv1.ContainerUsage](c.Keys.Namespace()))
+					got.Volumes = slices.DeleteFunc(got.Volumes, command.Outside[*apiv1.VolumeData](c.Keys.Namespace()))
+				}
 				return func(t *terminal.Terminal, output string) error {
 					err := t.Show(got, output, topTables(t.Style(), got, order == "memory", watch))
 					if output == "" {

@@ -28,14 +28,14 @@ func CanCommand(c *command.Parts) *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use: "can USER COMMAND [OBJ]", Short: "Tell whether a user may do something, and why",
-		Long: "Tell whether a user may run a command on an object as it is now, or else in the whole cluster. The exit code is 1 if not.\n" +
-			"The commands are:\n" + verbs + ".",
+		Long: "Tell whether a user may run a command on an object as it is now, or else in the namespace of -n or the whole cluster.\n" +
+			"The exit code is 1 if not. The commands are:\n" + verbs + ".",
 		Example: "  peer can alice delete pod/web\n  peer can ci deploy deployment/shop/web",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 || len(args) > 3 {
 				return fmt.Errorf("name a user, a command and an object: %s", cmd.UseLine())
 			}
-			req := &apiv1.CanRequest{User: args[0], Right: rightOfVerb[args[1]]}
+			req := &apiv1.CanRequest{User: args[0], Right: rightOfVerb[args[1]], ObjectNamespace: c.Keys.GivenNamespace()}
 			if req.Right == "" {
 				return fmt.Errorf("unknown command %q; ask about one of %s", args[1], verbs)
 			}

@@ -1,2 +1,2 @@
-// Package people has the commands login, user and can.
+// Package people has the commands login, logout, whoami, user and can.
 package people

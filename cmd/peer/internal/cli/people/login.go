@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,7 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 		Use: "login [INVITATION] [HOST]", Short: "Log in to a cluster with your SSH key",
 		Long: "Log in over port 7947 of any machine, and make the cluster the current context. Your SSH key signs once.\n" +
 			"The invitation from `peer user add` identifies the cluster. With only a HOST, the cluster that answers there is\n" +
-			"remembered. Without arguments, the current login is renewed. `peer context rm` logs out.\n\n" +
+			"remembered. Without arguments, the current login is renewed. `peer logout` ends it.\n\n" +
 			"For an image registry, pass USER:PASSWORD to `peer secret set registries HOST` instead.",
 		Example: "  peer login m1.example.com\n  peer login",
 		Args:    cobra.MaximumNArgs(2),
@@ -82,8 +83,13 @@ func loginTarget(all *remote.Contexts, name string, args []string) (to login.Cre
 		if to, err = login.Parse(args[0]); err != nil {
 			return to, "", err
 		}
+		if strings.HasPrefix(args[0], login.RecoveryLabel) {
+			return to, "", errors.New("this is the secret recovery key, not the invitation; remove it from your shell's history. " +
+				"Log in with the invitation, which begins with sti1-, or with `peer login HOST`")
+		}
 		if to.Seed != nil {
-			return to, "", fmt.Errorf("this is a token, which needs no login; put it into $%s", command.TokenEnv)
+			return to, "", fmt.Errorf("this is a token or a recovery key, which is secret and needs no login; put it into $%s. "+
+				"An invitation begins with sti1-", command.TokenEnv)
 		}
 		args = args[1:]
 	}

@@ -197,11 +197,13 @@ func addFirstUser(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserRe
 	}
 
 	recovery.Seed = private.Seed()
-	c.Term.Say("user/%s added, with the role admin.\n\nThis is the recovery key. No machine has it, and it is shown only now. "+
-		"In $%s, it acts as an admin.\n", req.GetName(), command.TokenEnv)
-	c.Term.Print(recovery.String() + "\n")
-	c.Term.Say("")
-	return sayInvitation(c, got)
+	c.Term.Say("user/%s added, with the role admin.\n", req.GetName())
+	err = sayInvitation(c, got)
+	c.Term.Say("\n-------- SECRET: store this offline, and send it to nobody --------\n"+
+		"The recovery key is for the day on which no admin can log in. In $%s, it acts as an admin.\n"+
+		"No machine has it, and it is shown only now.\n", command.TokenEnv)
+	c.Term.Print(login.RecoveryLabel + recovery.String() + "\n")
+	return err
 }
 
 // changeUser makes a change, and reports it on the standard error, since the output may be a token.
@@ -245,7 +247,8 @@ func userTokenCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token NAME --role ROLE", Short: "Create a token for a program, such as CI",
 		Long: "Print a token. With it in $" + command.TokenEnv + ", commands need nothing else to reach the cluster. No machine has it.\n" +
-			"A token can't be changed; `peer user remove NAME` ends it early.\n\n" + rolesHelp,
+			"A token can't be changed; `peer user remove NAME` ends it early. If it is limited to one namespace, that is its\n" +
+			"default for commands without -n.\n\n" + rolesHelp,
 		Example: "  peer user token ci --role operator --namespace shop --ttl 30d",
 		Args:    command.ExactArgs(1, "one token"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -285,11 +288,20 @@ func createToken(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserReq
 	if err != nil {
 		return err
 	}
-	token.Seed = private.Seed()
+	token.Seed, token.Namespace = private.Seed(), onlyNamespace(req.GetAddRoles())
 	c.Term.Print(token.String() + "\n")
 	c.Term.Say("Keep it secret, and put it into $%s. It is shown only now, and ends on %s.", command.TokenEnv,
 		time.UnixMilli(got.GetUser().GetExpiresMs()).Format(time.DateTime))
 	return nil
+}
+
+// onlyNamespace returns the namespace that all roles are limited to, or "". There is at least one role.
+func onlyNamespace(roles []*apiv1.UserRole) string {
+	first := roles[0].GetNamespace()
+	if slices.ContainsFunc(roles, func(r *apiv1.UserRole) bool { return r.GetNamespace() != first }) {
+		return ""
+	}
+	return first
 }
 
 func userRemoveCommand(c *command.Parts) *cobra.Command {

@@ -1,6 +1,7 @@
 package specs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,16 +18,28 @@ import (
 func ApplyCommand(c *command.Parts) *cobra.Command {
 	var from sources
 	var note, output string
+	var wait waiting
 	cmd := &cobra.Command{
 		Use: "apply -f FILE", Short: "Create or update objects from files",
-		Long:    "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\nno longer contains are removed.",
-		Example: "  peer apply -f web.yaml -m 'greet in French'\n  peer apply -f compose.yaml --prune",
-		Args:    from.noArgs,
+		Long: "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\n" +
+			"no longer contains are removed.\n\n" + namespaceHelp + "\n\n" + waitHelp,
+		Example: "  peer apply -f web.yaml -m 'greet in French'\n  peer apply -f compose.yaml --prune --wait\n" +
+			"  peer apply -f web.yaml -n staging --dry-run",
+		Args: from.noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := terminal.KnownOutput(output); err != nil {
+			if err := cmp.Or(terminal.KnownOutput(output), wait.check(cmd)); err != nil {
 				return err
 			}
+			if c.DryRun() {
+				_, err := planFiles(cmd, c, from, output)
+				return err
+			}
+
 			specs, edits, err := readEdits(cmd.Context(), c, from)
+			if err != nil {
+				return err
+			}
+			await, err := wait.begin(cmd.Context(), c, edits)
 			if err != nil {
 				return err
 			}
@@ -37,15 +50,21 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 			case err != nil:
 				return located(err, specs)
 			case output != "":
-				return c.Term.PrintMessage(done, output)
+				return cmp.Or(c.Term.PrintMessage(done, output), await(done))
 			}
 			c.Term.Applied(done)
+			if err := await(done); err != nil {
+				return err
+			}
 			printURLs(cmd.Context(), c, edits)
 			return nil
 		},
 	}
 	from.flags(cmd)
 	snapshotFlag(cmd)
+	wait.flags(cmd)
+	c.AddDryRunFlag(cmd)
+	command.Tolerate(cmd, "record", "")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	terminal.OutputFlag(cmd, &output)
 	return cmd

@@ -3,6 +3,7 @@ package specs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/takeover"
+	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -22,7 +24,7 @@ func DeleteCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete OBJ... | -f FILE", Short: "Delete objects",
 		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nSecrets, and the volumes of pods, stay until they are deleted by name. The data of a volume is kept for another 24 hours.",
-		Example:           "  peer delete web\n  peer delete -f web.yaml",
+		Example:           "  peer delete web\n  peer delete -f web.yaml\n  peer delete -f compose.yaml -n shop-preview",
 		ValidArgsFunction: c.Complete.Objects,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			keys, err := doomed(cmd.Context(), c, args, from)
@@ -33,6 +35,7 @@ func DeleteCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	from.flags(cmd)
+	c.AddDryRunFlag(cmd)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	return cmd
 }
@@ -43,6 +46,10 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 	}
 	var keys []api.Key
 	for _, a := range c.Keys.WithKind(ctx, args) {
+		if project, ok := c.Keys.Project(ctx, []string{a}); ok {
+			return nil, fmt.Errorf("%s is a project; delete it by its files, as in `peer delete -f compose.yaml -n %[1]s`, "+
+				"or name the objects that `peer get -n %[1]s` lists", project)
+		}
 		key, err := c.Keys.ParseKey(ctx, a)
 		if err != nil {
 			return nil, err
@@ -65,6 +72,11 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 		return keys, err
 	}
 	applied, err := project.Applied(ctx, c.Conn.Peer())
+	if len(applied) == 1 && compose.IsInventory(applied[0]) {
+		if _, err := c.Conn.GetOne(ctx, client.KeyTo(applied[0])); client.Is(err, api.NotFound) {
+			return nil, api.Errorf(api.NotFound, "the project %s is not deployed; `peer get namespaces` lists the projects", project.Namespace)
+		}
+	}
 	return append(keys, slices.DeleteFunc(applied, func(k api.Key) bool { return slices.Contains(keys, k) })...), err
 }
 

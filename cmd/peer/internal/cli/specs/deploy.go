@@ -1,7 +1,10 @@
 package specs
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +25,7 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 		Use: "deploy [DIR]", Short: "Build and run a directory's Compose file or Dockerfile", Args: cobra.MaximumNArgs(1),
 		Long: "Build the images of a Compose file or a Dockerfile, send the layers that the cluster lacks, and follow the rollout.\n" +
 			"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\n" +
-			"image changes.\n\n" + fromDockerHelp,
+			"image changes.\n\n" + namespaceHelp + "\n\n" + fromDockerHelp,
 		Example: "  peer deploy\n  peer deploy ./shop --on ssh://root@m1\n  peer deploy -f compose.yaml -f production.yaml\n" +
 			"  sudo peer deploy --from-docker --without traefik,watchtower",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -33,6 +36,9 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 				from.files = compose.Find(dir)
 			} else if len(args) > 0 {
 				return errors.New("name a directory or files, not both")
+			}
+			if c.DryRun() {
+				return planDeploy(cmd, c, from)
 			}
 			if docker != (fromDocker{}) {
 				return docker.run(ctx, c, d, from, note)
@@ -46,7 +52,7 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 				specs, edits, err = readEdits(ctx, c, from)
 			default:
 				if _, err = from.project(ctx); err == nil {
-					edits, err = d.Dockerfile(ctx, dir, name)
+					edits, err = buildDockerfile(ctx, c, d, dir, name)
 				}
 			}
 			if err != nil {
@@ -67,5 +73,33 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 		"go back if the rollout makes no progress for this long, or for as long as a probe needs")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	docker.flags(cmd)
+	c.AddDryRunFlag(cmd)
+	cmd.MarkFlagsMutuallyExclusive("dry-run", "from-docker")
+	command.Tolerate(cmd, "detach", "d")
+	command.Tolerate(cmd, "build", "")
+	command.Tolerate(cmd, "wait", "")
 	return cmd
+}
+
+// buildDockerfile builds a directory, and returns the edits of its deployment in the chosen namespace.
+func buildDockerfile(ctx context.Context, c *command.Parts, d deploy.Session, dir, name string) ([]*apiv1.Edit, error) {
+	given := c.Keys.GivenNamespace()
+	if namespace, _, ok := strings.Cut(name, "/"); ok && given != "" && namespace != given {
+		return nil, fmt.Errorf("--name %s and -n %s name two namespaces; give one of them", name, given)
+	}
+	d.Namespace = c.Keys.Namespace()
+	return d.Dockerfile(ctx, dir, name)
+}
+
+// planDeploy is the dry run of a deploy. It fails if the result depends on a build.
+func planDeploy(cmd *cobra.Command, c *command.Parts, from sources) error {
+	if len(from.files) == 0 {
+		return errors.New("--dry-run builds no image, so it needs a Compose file; nothing was changed")
+	}
+	from.compose.Build = func(context.Context, compose.Build) (string, error) {
+		return "", errors.New("--dry-run builds no image, and nothing was changed; `peer plan -f FILE` shows the other changes")
+	}
+
+	_, err := planFiles(cmd, c, from, "")
+	return err
 }

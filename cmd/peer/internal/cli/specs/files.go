@@ -97,7 +97,7 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 			files = append(files, f)
 		}
 	}
-	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(kindsFor(ctx, c.Keys, files), files) })
+	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(ctx, c.Keys, files) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -109,6 +109,9 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 		}
 	}
 
+	if err := from.nameProject(c.Keys.GivenNamespace()); err != nil {
+		return nil, nil, err
+	}
 	showLoaderWarnings(c.Term.Errs)
 	project, err := from.project(ctx)
 	return specs, project, err
@@ -162,7 +165,8 @@ func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Ca
 	return known
 }
 
-func parseFiles(kinds *api.Catalog, files []rawFile) (specs []specFile, err error) {
+func parseFiles(ctx context.Context, keys *command.Resolver, files []rawFile) (specs []specFile, err error) {
+	kinds := kindsFor(ctx, keys, files)
 	definedIn := map[api.Key]string{}
 	for _, f := range files {
 		parsed, err := kinds.ParseYAML(f.shown, f.data)
@@ -171,6 +175,9 @@ func parseFiles(kinds *api.Catalog, files []rawFile) (specs []specFile, err erro
 		}
 
 		for _, p := range parsed {
+			if p.Key, err = place(keys, p); err != nil {
+				return nil, fmt.Errorf("%s: %w", f.shown, err)
+			}
 			if other, twice := definedIn[p.Key]; twice {
 				return nil, fmt.Errorf("%s is defined in both %s and %s; remove one of them", p.Key, other, f.shown)
 			}

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
@@ -26,8 +25,8 @@ func PlanCommand(c *command.Parts) *cobra.Command {
 		Example: "  peer plan -f web.yaml\n  peer plan --lose m2\n  peer plan --lose any",
 		Args: func(cmd *cobra.Command, args []string) error {
 			changed := cmd.Flags().Changed
-			if changed("lose") && (len(args) > 0 || changed("filename") || changed("snapshot")) {
-				return errors.New("--lose is about the cluster as it is, and takes no files; name several machines with commas: --lose m2,m3")
+			if changed("lose") && (len(args) > 0 || changed("filename") || changed("snapshot") || changed("namespace")) {
+				return errors.New("--lose is about the cluster as it is, and takes no files or -n; name several machines with commas: --lose m2,m3")
 			}
 			return from.noArgs(cmd, args)
 		},
@@ -38,28 +37,32 @@ func PlanCommand(c *command.Parts) *cobra.Command {
 			if cmd.Flags().Changed("lose") {
 				return planLoss(cmd.Context(), c, lose, output)
 			}
-			specs, edits, err := readEdits(cmd.Context(), c, from)
+			plan, err := planFiles(cmd, c, from, output)
 			if err != nil {
-				return err
-			}
-			req := &apiv1.ApplyRequest{Edits: edits, Author: c.Conn.Author()}
-			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
-			plan, err := volumes.Plan(cmd.Context(), c.Conn.Peer(), req)
-			if err != nil {
-				return located(err, specs)
-			}
-			c.Term.Warn(plan.GetWarnings())
-			if err := c.Term.Show(plan, output, c.Term.Style().Plan(plan)); err != nil {
 				return err
 			}
 			return differs(plan)
 		},
 	}
 	from.flags(cmd)
+	command.Tolerate(cmd, "dry-run", "")
 	snapshotFlag(cmd)
 	cmd.Flags().StringSliceVar(&lose, "lose", nil, "instead of files: the `MACHINES` or zones that die together, or any for each in turn")
 	c.Term.TableFlag(cmd, &output)
 	return cmd
+}
+
+// planFiles prints what applying files would change.
+func planFiles(cmd *cobra.Command, c *command.Parts, from sources, output string) (*apiv1.PlanResponse, error) {
+	specs, edits, err := readEdits(cmd.Context(), c, from)
+	if err != nil {
+		return nil, err
+	}
+
+	req := &apiv1.ApplyRequest{Edits: edits, Author: c.Conn.Author()}
+	req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+	plan, err := c.Plan(cmd.Context(), req, output)
+	return plan, located(err, specs)
 }
 
 func differs(plan *apiv1.PlanResponse) error {

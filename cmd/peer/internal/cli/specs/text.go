@@ -25,6 +25,6 @@ func Text(ctx context.Context, conn *command.Connection, key api.Key) (spec, bas
 // Parse returns the edits that apply a text, and a function that adds places in that text to a peer's error.
 func Parse(ctx context.Context, keys *command.Resolver, spec string) ([]*apiv1.Edit, func(error) error, error) {
 	files := []rawFile{{"spec", []byte(spec)}}
-	specs, err := parseFiles(kindsFor(ctx, keys, files), files)
+	specs, err := parseFiles(ctx, keys, files)
 	return applyEdits(specs), func(err error) error { return located(err, specs) }, err
 }

@@ -14,7 +14,7 @@ import (
 // JobCommand returns `peer job`.
 func JobCommand(c *command.Parts) *cobra.Command {
 	jobs := command.Group(&cobra.Command{
-		Use: "job", Short: "Run jobs", Long: "Jobs are declared in specs; see `peer explain job`. `peer get jobs` lists them.",
+		Use: "job", Short: "Run jobs", Long: "Jobs are declared in specs; see `peer explain job`.",
 	})
 	add := func(name, short, flags string, do func(workloads.Session, context.Context, *apiv1.Key) error) *cobra.Command {
 		cmd := &cobra.Command{

@@ -9,12 +9,17 @@ import (
 // RestartCommand returns `peer restart`.
 func RestartCommand(c *command.Parts) *cobra.Command {
 	return &cobra.Command{
-		Use: "restart OBJ", Short: "Restart a pod's containers in place",
-		Long:              "Restart a pod's containers in place. The pod keeps its machine, its address and its reservation. The\npods of a deployment restart one after the other, each when the one before is ready.",
-		Example:           "  peer restart web\n  peer restart web-4bb6de-0",
+		Use: "restart OBJ|PROJECT", Short: "Restart the containers of a pod, an app or a project in place",
+		Long: "Restart a pod's containers in place. The pod keeps its machine, its address and its reservation. The\n" +
+			"pods of a deployment restart one after the other, each when the one before is ready. So do the apps of a\n" +
+			"project, except for its jobs and its stopped apps.",
+		Example:           "  peer restart web\n  peer restart web-4bb6de-0\n  peer restart shop",
 		Args:              command.ObjectArgs(1, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if project, ok := projectOf(cmd.Context(), c, args); ok {
+				return restartProject(cmd.Context(), c, project)
+			}
 			key, err := c.Keys.OneObject(cmd.Context(), args)
 			if err != nil {
 				return err

@@ -20,7 +20,7 @@ import (
 
 // RollCommand returns `peer roll`.
 func RollCommand(c *command.Parts) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "roll OBJ PERCENT|pause|abort|retry", Short: "Set how many of a deployment's pods run its newest revision",
 		Long: "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last rolled\n" +
 			"out to all pods. The percentage is kept, and also applies to later changes. `pause` keeps each pod at the revision that it\n" +
@@ -43,7 +43,7 @@ func RollCommand(c *command.Parts) *cobra.Command {
 				}
 			}
 			edit.Key, edit.Kind, edit.MustExist = key, apiv1.EditKind_EDIT_KIND_PATCH, true
-			if err := c.Change(cmd.Context(), note, edit); err != nil {
+			if err := c.Change(cmd.Context(), note, edit); err != nil || c.DryRun() {
 				return err
 			}
 
@@ -59,6 +59,8 @@ func RollCommand(c *command.Parts) *cobra.Command {
 			return nil
 		},
 	}
+	c.AddDryRunFlag(cmd)
+	return cmd
 }
 
 // sayTraffic shows how the recent requests to each revision have ended. The change is made, so a failure here is only a hint.

@@ -43,6 +43,8 @@ func RunCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	f.register(cmd)
+	c.AddDryRunFlag(cmd)
+	command.Tolerate(cmd, "detach", "d")
 	return cmd
 }
 
@@ -73,7 +75,7 @@ func (f *podFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.restart, "restart", "", "when to restart the container: always, on-failure or never")
 	flags.StringVarP(&f.note, "message", "m", "", "a note for the history")
 	flags.StringArrayVar(&f.ports, "port", nil, "a port that the container listens on, `NAME=PORT`; may be repeated")
-	flags.StringArrayVar(&f.env, "env", nil, "an environment variable, `NAME=VALUE`; may be repeated")
+	flags.StringArrayVarP(&f.env, "env", "e", nil, "an environment variable, `NAME=VALUE`; may be repeated")
 	flags.StringArrayVar(&f.require, "require", nil, "a label that the machine must have, `NAME=VALUE`; may be repeated")
 }
 

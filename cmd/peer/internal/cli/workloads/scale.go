@@ -49,5 +49,6 @@ func ScaleCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&replicas, "replicas", "", "the number of pods")
+	c.AddDryRunFlag(cmd)
 	return cmd
 }

@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,7 +12,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/kinds/job"
 )
 
 // SwitchCommand returns `peer switch`.
@@ -35,39 +35,91 @@ cancelled.`,
 		Args:              func(cmd *cobra.Command, args []string) error { return switchArgs(cmd, args, to.Cancel) },
 		ValidArgsFunction: c.Complete.SwitchArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := c.Keys.OneObject(cmd.Context(), args[:1])
-			if err != nil {
-				return err
-			}
-			note := "cancel the switch"
 			if !to.Cancel {
-				to.Target, note = args[1], "switch to "+args[1]
+				to.Target = args[1]
 			}
-			if len(to.Skip) > 0 {
-				note += ", skip " + strings.Join(to.Skip, ", ")
+			if project, ok := c.Keys.Project(cmd.Context(), args[:1]); ok {
+				return switchProject(cmd.Context(), c, project, to)
 			}
-
-			err = c.Change(cmd.Context(), note, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: key, SwitchTo: to})
-			if client.Is(err, api.SpecInvalid) && to.Target == api.TargetStopped && hasRuns(c.Keys.Known(cmd.Context()), key.GetKind()) {
-				return api.Errorf(api.SpecInvalid, "%v. End a run with `peer job cancel`, or pause a schedule with manual: true", client.AsError(err))
-			}
-			if err == nil && to.Target == api.TargetStopped {
-				stopped := client.KeyOf(key)
-				c.Term.Say("%s stops, and keeps its spec and its volumes. Start it again with `peer switch %s ready`.", stopped, stopped)
-			}
-			return err
+			return switchObject(cmd.Context(), c, args[:1], to)
 		},
 	}
-	cmd.Flags().StringArrayVar(&to.Skip, "skip", nil, "skip this `STEP` until the next switch; this is recorded (may be repeated)")
-	cmd.Flags().StringVar(&to.Mode, "mode", "", "what to do if another switch is in progress: fail, replace or irreversible (default replace)")
-	cmd.Flags().BoolVar(&to.Cancel, "cancel", false, "cancel the current switch")
+	switchFlags(c, cmd, to)
 	return cmd
 }
 
-// hasRuns reports whether the objects of a kind work in runs, as jobs do.
-func hasRuns(all *api.Catalog, kind string) bool {
-	_, ok := all.FieldOf(kind, job.FieldRun)
-	return ok
+// StopCommand returns `peer stop`.
+func StopCommand(c *command.Parts) *cobra.Command {
+	return switchingTo(c, api.TargetStopped, &cobra.Command{
+		Use: "stop OBJ|PROJECT", Short: "Stop an app or a project, and keep its specs and volumes",
+		Long:    "Stop a pod, a deployment, or all of them in a project. Their specs and volumes stay. Jobs are not stopped.",
+		Example: "  peer stop web\n  peer stop shop\n  peer stop shop/db",
+	})
+}
+
+// StartCommand returns `peer start`.
+func StartCommand(c *command.Parts) *cobra.Command {
+	return switchingTo(c, api.TargetReady, &cobra.Command{
+		Use: "start OBJ|PROJECT", Short: "Start a stopped app or project again",
+		Example: "  peer start web\n  peer start shop",
+	})
+}
+
+// switchingTo makes cmd a switch to a fixed target.
+func switchingTo(c *command.Parts, target string, cmd *cobra.Command) *cobra.Command {
+	to := &apiv1.SwitchTo{}
+	cmd.Args, cmd.ValidArgsFunction = command.ObjectArgs(1, 1), c.Complete.Object
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !to.Cancel {
+			to.Target = target
+		}
+		if project, ok := projectOf(cmd.Context(), c, args); ok {
+			return switchProject(cmd.Context(), c, project, to)
+		}
+		return switchObject(cmd.Context(), c, args, to)
+	}
+
+	switchFlags(c, cmd, to)
+	for _, name := range []string{"skip", "mode", "cancel"} { // `peer switch` explains them
+		cmd.Flags().Lookup(name).Hidden = true
+	}
+	return cmd
+}
+
+func switchFlags(c *command.Parts, cmd *cobra.Command, to *apiv1.SwitchTo) {
+	f := cmd.Flags()
+	f.StringArrayVar(&to.Skip, "skip", nil, "skip this `STEP` until the next switch; this is recorded (may be repeated)")
+	f.StringVar(&to.Mode, "mode", "", "what to do if another switch is in progress: fail, replace or irreversible (default replace)")
+	f.BoolVar(&to.Cancel, "cancel", false, "cancel the current switch")
+	c.AddDryRunFlag(cmd)
+}
+
+func switchObject(ctx context.Context, c *command.Parts, args []string, to *apiv1.SwitchTo) error {
+	resolve := c.Keys.OneObject
+	if to.Target == "deleted" {
+		resolve = c.Keys.ExactObject
+	}
+	key, err := resolve(ctx, args)
+	if err != nil {
+		return err
+	}
+
+	note := "switch to " + to.Target
+	if to.Cancel {
+		note = "cancel the switch"
+	}
+	if len(to.Skip) > 0 {
+		note += ", skip " + strings.Join(to.Skip, ", ")
+	}
+
+	err = c.Change(ctx, note, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: key, SwitchTo: to})
+	if client.Is(err, api.SpecInvalid) && to.Target == api.TargetStopped && c.Keys.Known(ctx).Table(key.GetKind()).RunsToEnd {
+		return api.Errorf(api.SpecInvalid, "%v. End a run with `peer job cancel JOB`, or pause a schedule with manual: true", client.AsError(err))
+	}
+	if err == nil && to.Target == api.TargetStopped && !c.DryRun() {
+		c.Term.Say("%s stops, and keeps its spec and its volumes. Start it again with `peer start %[1]s`.", client.KeyOf(key))
+	}
+	return err
 }
 
 func switchArgs(cmd *cobra.Command, args []string, cancel bool) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,24 +20,27 @@ func WaitCommand(c *command.Parts) *cobra.Command {
 	var condition string
 	timeout := time.Minute
 	cmd := &cobra.Command{
-		Use: "wait OBJ...", Short: "Wait until objects reach a state",
+		Use: "wait OBJ|PROJECT...", Short: "Wait until objects reach a state",
 		Long: "Wait until objects are converged, deleted, or at a target (ready, running, stopped, drained), or until a step of\n" +
 			"their lifecycle is done. With completed, wait until all containers of a pod have exited successfully. Write\n" +
 			"the kind of an object that does not exist yet, as in deployment/web. If a container has failed permanently, return\n" +
-			"an error at once. On a timeout, print the reason and exit with code 124.",
-		Example:           "  peer wait web --for ready --timeout 2m\n  peer wait migration --for completed --timeout 10m",
+			"an error at once. On a timeout, print the reason and exit with code 124.\n\n" +
+			"A project is ready when its apps are, and its jobs that run once have succeeded.",
+		Example:           "  peer wait shop\n  peer wait web --for ready --timeout 2m\n  peer wait migration --for completed --timeout 10m",
 		Args:              command.ObjectArgs(1, -1),
 		ValidArgsFunction: c.Complete.Objects,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			for _, a := range c.Keys.WithKind(ctx, args) {
-				key, err := c.Keys.OneObject(cmd.Context(), []string{a})
+				goals, err := goalsOf(cmd.Context(), c, a, condition)
 				if err != nil {
 					return err
 				}
-				if err := waitFor(ctx, c, key, condition); err != nil {
-					return waited(cmd.Context(), ctx, c, key, condition, timeout, err)
+				for _, g := range goals {
+					if err := waitFor(ctx, c, g.key, g.condition); err != nil {
+						return waited(cmd.Context(), ctx, c, g.key, g.condition, timeout, err)
+					}
 				}
 			}
 			return nil
@@ -47,6 +49,22 @@ func WaitCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().StringVar(&condition, "for", "ready", "converged, completed, deleted, a target, or a step")
 	cmd.Flags().Var(command.Duration{To: &timeout}, "timeout", "how long to wait at most")
 	return cmd
+}
+
+// goalsOf returns what to wait for, for one argument.
+func goalsOf(ctx context.Context, c *command.Parts, name, condition string) ([]goal, error) {
+	args, resolve := []string{name}, c.Keys.OneObject
+	wasWorkload := false
+	if key, ok := c.Keys.WithoutKind(ctx, args); ok && condition == "deleted" {
+		resolve = c.Keys.PastObject
+		_, wasWorkload = c.Keys.DeletedWorkload(ctx, key)
+	}
+
+	if project, ok := c.Keys.Project(ctx, args); ok && !wasWorkload {
+		return projectGoals(ctx, c, project, condition)
+	}
+	key, err := resolve(ctx, args)
+	return []goal{{key, condition}}, err
 }
 
 // waitFor watches an object until the condition holds.
@@ -85,10 +103,10 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 // sayMissing tells that an object which is waited for does not exist, since its name may be mistyped.
 func sayMissing(ctx context.Context, c *command.Parts, key api.Key) {
 	if hint := c.Keys.DidYouMean(ctx, key); hint != "" {
-		c.Term.Say("%s does not exist yet%s Waiting for it to be created", key, hint)
+		c.Term.Say("%s does not exist yet%s Waiting for it to be created", c.Keys.Shown(key), hint)
 		return
 	}
-	c.Term.Say("%s does not exist; waiting for it to be created. `peer get` lists the existing objects", key)
+	c.Term.Say("%s does not exist; waiting for it to be created. `peer get` lists the existing objects", c.Keys.Shown(key))
 }
 
 // noteNeverExisted warns if an object counts as deleted only because it never existed.
@@ -96,10 +114,7 @@ func noteNeverExisted(ctx context.Context, c *command.Parts, key api.Key) {
 	if !c.Keys.NeverExisted(ctx, client.KeyTo(key)) {
 		return
 	}
-	if _, ok := c.Keys.DeletedWorkload(ctx, key); ok && slices.Contains(command.WorkloadKinds, key.Kind) {
-		return // its kind was left out
-	}
-	c.Term.Say("note: %s does not exist and has no history%s", key, c.Keys.DidYouMean(ctx, key))
+	c.Term.Say("note: %s does not exist and has no history%s", c.Keys.Shown(key), c.Keys.DidYouMean(ctx, key))
 }
 
 // deadlineSlack is how much earlier than this program the peer may see the deadline pass.
@@ -111,7 +126,7 @@ func waited(parent, ctx context.Context, c *command.Parts, key *apiv1.Key, condi
 		return err
 	}
 	late := &exit.Status{
-		Code: exit.TimedOut, Err: fmt.Errorf("%s is not %s after %s", client.KeyOf(key), condition, api.FormatDuration(timeout)),
+		Code: exit.TimedOut, Err: fmt.Errorf("%s is not %s after %s", c.Keys.Shown(client.KeyOf(key)), condition, api.FormatDuration(timeout)),
 	}
 	ask, cancel := context.WithTimeout(parent, 5*time.Second)
 	defer cancel()

@@ -1,0 +1,55 @@
+package specs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/deploy"
+)
+
+const waitHelp = "With --wait, follow the rollout of the files' workloads, and of those that use their configs and secrets. If it fails\n" +
+	"or is rolled back, print the cause and exit with code 1; after --timeout, with code 124. Unlike `peer deploy`, undo nothing."
+
+// waiting holds the flags of `peer apply --wait`.
+type waiting struct {
+	on      bool
+	timeout time.Duration
+}
+
+func (w *waiting) flags(cmd *cobra.Command) {
+	w.timeout = 5 * time.Minute
+	cmd.Flags().BoolVar(&w.on, "wait", false, "wait until the workloads run, and fail if they don't")
+	cmd.Flags().Var(command.Duration{To: &w.timeout}, "timeout", "with --wait: how long to wait at most")
+}
+
+func (w *waiting) check(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("timeout") && !w.on {
+		return errors.New("--timeout limits --wait; add that flag")
+	}
+	return command.Duration{To: &w.timeout}.AtMost("--timeout", 0)
+}
+
+// begin is called before edits are applied. It returns the function that waits for their result, if the flags ask for that.
+func (w *waiting) begin(ctx context.Context, c *command.Parts, edits []*apiv1.Edit) (func(*apiv1.ApplyResponse) error, error) {
+	if !w.on {
+		return func(*apiv1.ApplyResponse) error { return nil }, nil
+	}
+
+	follow, err := deploy.Session{Peer: c.Conn.Peer(), Say: c.Term.Say, Timeout: w.timeout}.Follow(ctx, edits)
+	return func(done *apiv1.ApplyResponse) error {
+		err := follow(done)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return &exit.Status{Code: exit.TimedOut, Err: err}
+		}
+		if err == nil {
+			c.Term.Say("rolled out")
+		}
+		return err
+	}, err
+}
