@@ -65,6 +65,6 @@ func TestFilesAreCopiedInAndOut(t *testing.T) {
 
 	refuses(t, c.ask(t, far, "", "cp", "files:/nowhere", dir), "/nowhere", "no such file")
 	refuses(t, c.ask(t, far, "", "cp", filepath.Join(dir, "site/index"), "files:/no/such/dir"), "no such file")
-	refuses(t, c.ask(t, far, "", "cp", "nosuchpod:/x", dir), "pod/nosuchpod does not exist")
+	refuses(t, c.ask(t, far, "", "cp", "nosuchpod:/x", dir), "nosuchpod does not exist")
 	refuses(t, c.ask(t, far, "", "cp", dir, dir), "OBJ:PATH")
 }

@@ -122,7 +122,7 @@ services:
 `)
 	c.must(t, 3, "deploy", dir, "--builder", "buildah")
 	c.greets(t, 3, "built/w", 2, "moin")
-	refuses(t, c.ask(t, 3, "", "logs", "worker"), "deployment/built/worker", "pod/worker does not exist")
+	refuses(t, c.ask(t, 3, "", "logs", "worker"), "deployment/built/worker", "worker does not exist")
 	write("compose.override.yaml", `services:
   web: {environment: {GREETING: ciao}}
   check: {image: "acme/web", restart: "no", command: [--exit-after=0s, --exit-code=7]}

@@ -27,7 +27,7 @@ func TestExecEndsWithTheCommandsExitCode(t *testing.T) {
 		}
 	}
 	refusesWith(t, 127, c.ask(t, 1, "", "exec", "execed", "--", "/bin/nosuch"), "/bin/nosuch", "container app")
-	refuses(t, c.ask(t, 1, "", "exec", "nobody", "--", "/bin/hello"), "pod/nobody does not exist")
+	refuses(t, c.ask(t, 1, "", "exec", "nobody", "--", "/bin/hello"), "nobody does not exist")
 }
 
 // listening is the first line that the program prints.

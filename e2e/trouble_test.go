@@ -184,10 +184,10 @@ func TestSpecsThatAreRefused(t *testing.T) {
 			for _, verb := range []string{"apply", "plan"} {
 				refuses(t, c.ask(t, 2, bad.spec, verb, "-f", "-"), bad.says...)
 			}
-			refuses(t, c.ask(t, 1, "", "get", "refused"), "pod/refused does not exist")
+			refuses(t, c.ask(t, 1, "", "get", "refused"), "refused does not exist")
 		})
 	}
 	refuses(t, c.program(t, "", "--lab", labName+"/9", "get"), "machine 9 of lab", "peer lab status")
 	refuses(t, c.ask(t, 1, "", "run", "refused", "--image", helloImage, "--memory", "lots"), "memory", `"lots" is not a size`)
-	refuses(t, c.ask(t, 1, "", "delete", "refused"), "pod/refused does not exist")
+	refuses(t, c.ask(t, 1, "", "delete", "refused"), "refused does not exist")
 }

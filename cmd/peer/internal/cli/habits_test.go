@@ -81,7 +81,7 @@ func TestGetOfKindsOfOtherSystems(t *testing.T) {
 	f.run(t, "get", "deploy", "-o", "name").wantOut(t, "pod/x")
 	f.run(t, "get", "svc", "-o", "name").wantOut(t, "service/x")
 	f.run(t, "get", "ns", "-o", "name").wantOut(t, "namespace/x")
-	f.run(t, "get", "gone").wantErr(t, exit.Error, `no app, pod or project is named "gone"`)
+	f.run(t, "get", "gone").wantErr(t, exit.Error, "peer: gone does not exist as an app, a pod or a project")
 }
 
 // A word without a counterpart returns an error that says what to use instead.

@@ -119,11 +119,11 @@ func TestAMistypedNameGetsTheSimilarOne(t *testing.T) {
 
 	for _, command := range []string{"why", "status", "logs", "get"} {
 		for name, want := range map[string]string{
-			"greter":   `no app, pod or project is named "greter"; did you mean deployment/greeter?`,
+			"greter":   "peer: greter does not exist as an app, a pod or a project; did you mean deployment/greeter?",
 			"shop/wbe": `"shop" is neither a kind nor a namespace with objects; did you mean deployment/web?`,
 			"blog":     "note: there is site/blog",
 			"greeted":  "the peer's own words", // which say who deleted it
-			"other":    `no app, pod or project is named "other"`,
+			"other":    "peer: other does not exist as an app, a pod or a project",
 		} {
 			f.run(t, command, name).wantErr(t, exit.Error, want)
 		}

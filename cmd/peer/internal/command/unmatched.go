@@ -48,7 +48,8 @@ func (r *Resolver) unmatchedError(ctx context.Context, key api.Key) error {
 	if key.Namespace != api.DefaultNamespace {
 		return noWorkload(key, advice)
 	}
-	return api.Errorf(api.NotFound, "no app, pod or project is named %q%s", key.Name, cmp.Or(advice, "; `peer apps` lists what runs"))
+	advice = cmp.Or(advice, "; `peer apps` lists what runs")
+	return api.Errorf(api.NotFound, "%s does not exist as an app, a pod or a project%s", key.Name, advice)
 }
 
 // noWorkload returns the error for a name that its namespace lacks. The advice may be empty.
