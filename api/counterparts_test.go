@@ -20,7 +20,7 @@ func TestCounterparts(t *testing.T) {
 			t.Errorf("%s: %s", word, said)
 		}
 	}
-	for word, want := range map[string]string{"ns": "equivalent is Namespace", "PinnedDeployment": "use a Deployment", "events": "`peer events`"} {
+	for word, want := range map[string]string{"ns": "is Namespace", "PinnedDeployment": "use a Deployment", "events": "`peer events`"} {
 		if said := all.Unknown(word); !strings.Contains(said, want) {
 			t.Errorf("%s: %q lacks %q", word, said, want)
 		}

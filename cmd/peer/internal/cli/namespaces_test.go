@@ -75,6 +75,7 @@ func (f *fake) inContext(t *testing.T, home, input, line string) outcome {
 	var out, errs buffer
 	c := quiet(func(name string) string { return env[name] })
 	c.Term.In, c.Term.Out, c.Term.Errs, c.Clock.Now = strings.NewReader(input), &out, &errs, time.Now
+	c.Term.Clock = c.Clock
 
 	c.Conn.Peer()
 	delete(env, client.SocketEnv) // the client stays, and the context applies

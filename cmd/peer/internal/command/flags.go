@@ -56,7 +56,7 @@ var flagHabits = map[string]string{
 	"down -p":        "write -n PROJECT",
 	"--all":          "name the objects, or a file with -f",
 	"--dry-run":      "it can't tell its result beforehand, so nothing was done",
-	"--force":        "there is no force; `peer why OBJ` shows what blocks the object, and `peer switch OBJ TARGET --skip STEP` skips that step",
+	"--force":        "there is no force; `peer why OBJ` shows what blocks it, and `peer switch OBJ TARGET --skip STEP` skips that step",
 	"--grace-period": "set spec.stop.grace of the pod",
 	"--kubeconfig":   "write --on NAME or --on ssh://USER@HOST; see `peer context`",
 	"--host":         "write --on NAME or --on ssh://USER@HOST; see `peer context`",

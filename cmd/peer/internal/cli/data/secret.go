@@ -57,7 +57,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 	add("reveal SECRET NAME", "Print a value", "reveal db password", secrets.Secret.Reveal)
 	add("check SECRET", "Check that every machine has the values, or has erased them", "check db",
 		func(s secrets.Secret, ctx context.Context, _ string) error { return s.Check(ctx) })
-	cmd.AddCommand(removeCommand(c, "Secret", "Erase a secret with all its values, for good", "  peer secret rm db"))
+	cmd.AddCommand(removeCommand(c, "Secret", "Erase a secret and all its values permanently", "  peer secret rm db"))
 	return cmd
 }
 
