@@ -61,5 +61,5 @@ func TestPauseAndStopSayHowToUndoThem(t *testing.T) {
 	f.apply = func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) { return &apiv1.ApplyResponse{}, nil }
 
 	f.run(t, "roll", "web", "pause").wantErr(t, exit.OK, "each pod keeps the revision", "`peer roll deployment/web 100%`")
-	f.run(t, "stop", "web").wantErr(t, exit.OK, "keeps its spec", "`peer switch deployment/web ready`")
+	f.run(t, "stop", "web").wantErr(t, exit.OK, "keeps its spec", "`peer start deployment/web`")
 }

@@ -88,7 +88,7 @@ func TestWaitFailsWithThePod(t *testing.T) {
 func TestWaitGivesUp(t *testing.T) {
 	waiting := podAt("blocked", "ready", stepIs("ready", "waiting"))
 	o := watching(waiting).run(t, "wait", "web", "--timeout", "50ms")
-	o.wantErr(t, exit.TimedOut, "blocked: pod/web: schedule: no room", "pod/web is not ready after 50ms")
+	o.wantErr(t, exit.TimedOut, "blocked: pod/web: schedule: no room", "peer: web is not ready after 50ms")
 	watching(waiting).run(t, "wait", "web", "--for", "reddy").
 		wantErr(t, exit.Error, "pod/web has no such target or step; use converged, completed, deleted, ready")
 	watching(waiting, gone()).run(t, "wait", "web").wantErr(t, exit.Error, "pod/web was deleted in the meantime")
