@@ -4,7 +4,6 @@ import (
 	"context"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
@@ -106,16 +106,16 @@ func (p *conversion) relativeMounts(services types.Services) map[string]bool {
 func (p *conversion) pathsWithData(services types.Services) map[string]string {
 	paths := map[string]string{}
 	for name, writable := range p.relativeMounts(services) {
-		source, _ := filepath.EvalSymlinks(filepath.Join(p.source.WorkingDir, name)) // Stat fails for ""
-		info, err := os.Stat(source)
+		source, _ := p.computer.EvalSymlinks(filepath.Join(p.source.WorkingDir, name)) // Stat fails for ""
+		info, err := p.computer.Stat(source)
 		if err != nil {
 			continue // the mount gets its usual note
 		}
 
 		switch {
-		case info.IsDir() && (writable || !fitsConfig(source)):
+		case info.IsDir() && (writable || !fitsConfig(p.computer, source)):
 			paths[name] = ""
-		case info.Mode().IsRegular() && !fitsConfig(source):
+		case info.Mode().IsRegular() && !fitsConfig(p.computer, source):
 			paths[name] = info.Name()
 		}
 	}
@@ -130,8 +130,8 @@ func (p *conversion) pathsWithData(services types.Services) map[string]string {
 }
 
 // fitsConfig reports whether the cluster can store a file or directory.
-func fitsConfig(source string) bool {
-	f, err := readFiles(source)
+func fitsConfig(from computer.Access, source string) bool {
+	f, err := readFiles(from, source)
 	return err == nil && len(config.Pack(f.content, f.executable)) <= secret.MaxValue
 }
 

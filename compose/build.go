@@ -3,7 +3,6 @@ package compose
 import (
 	"cmp"
 	"context"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/computer"
 )
 
 // Build says how to build an image.
@@ -29,7 +29,7 @@ type Build struct {
 func Find(dir string) (files []string) {
 	for _, names := range [][]string{cli.DefaultFileNames, cli.DefaultOverrideFileNames} {
 		i := slices.IndexFunc(names, func(name string) bool {
-			_, err := os.Stat(filepath.Join(dir, name))
+			_, err := computer.Local().Stat(filepath.Join(dir, name))
 			return err == nil
 		})
 		if i < 0 {
@@ -44,6 +44,9 @@ func (s *service) build(image string) {
 	in := take(&s.in.Build)
 	if in == nil {
 		return
+	}
+	if s.computer.IsPasted() && s.source.Services[s.in.Name].Image == "" {
+		s.refuseUnpasted("build", "the image's source")
 	}
 	if !s.building {
 		if !s.takingOver {

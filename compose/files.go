@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
@@ -78,19 +78,19 @@ func (f files) top() string {
 
 // read reads a file or directory. It notes one that a link puts outside of the project, since the files don't show that.
 func (s *service) read(source string) (files, error) {
-	real, err := filepath.EvalSymlinks(source)
+	real, err := s.computer.EvalSymlinks(source)
 	if errors.Is(err, fs.ErrNotExist) {
 		return files{missing: true}, nil
 	} else if err != nil {
 		return files{}, err
 	}
-	project, _ := filepath.EvalSymlinks(slashed(s.source.WorkingDir))
+	project, _ := s.computer.EvalSymlinks(slashed(s.source.WorkingDir))
 	written := relativeTo(s.source.WorkingDir, source)
 	if filepath.Join(project, written) != real {
 		s.note("%s leads to %s, which is stored in the cluster", written, real)
 	}
 
-	f, err := readFiles(real)
+	f, err := readFiles(s.computer, real)
 	if isWindowsPath(s.source.WorkingDir) {
 		f.assumeModes()
 	}
@@ -128,12 +128,12 @@ func inWalkOrder(a, b string) int {
 }
 
 // readFiles follows no link that leaves a directory. As in Docker, such a link leads to a file of the container.
-func readFiles(source string) (files, error) {
+func readFiles(from computer.Access, source string) (files, error) {
 	f, room := files{content: map[string]string{}, attributes: map[string]host.Attributes{}}, int64(config.MaxUnpacked)
-	if info, err := os.Stat(source); err == nil && !info.IsDir() {
+	if info, err := from.Stat(source); err == nil && !info.IsDir() {
 		source, f.single = filepath.Split(source)
 	}
-	root, err := os.OpenRoot(source)
+	root, err := from.OpenRoot(source)
 	if err != nil {
 		return files{}, err
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -34,7 +33,7 @@ type inspection struct {
 
 // file inspects a file and those that it refers to, and returns its content in UTF-8. Its paths are relative to dir.
 func (c *inspection) file(path, dir string, variables types.Mapping) ([]byte, error) {
-	f, err := os.Open(path)
+	f, err := c.computer.Open(path)
 	if err != nil {
 		return nil, err
 	}
@@ -153,9 +152,12 @@ func (c *inspection) references(doc *yaml.Node, dir string, variables types.Mapp
 	}
 	_ = doc.Decode(&top) // the loader reports settings of the wrong type
 
-	for _, service := range top.Services {
+	for name, service := range top.Services {
 		extends, _ := service.Extends.(map[string]any)
-		for _, path := range paths(extends["file"], dir, variables) {
+		if _, isText := extends["file"].(string); !isText && extends["file"] != nil { // the loader would panic
+			return fmt.Errorf("services.%s.extends.file must be a path", name)
+		}
+		for _, path := range c.paths(extends["file"], dir, variables) {
 			if err := c.referenced(path, filepath.Dir(path), variables); err != nil {
 				return err
 			}
@@ -175,15 +177,15 @@ func (c *inspection) references(doc *yaml.Node, dir string, variables types.Mapp
 }
 
 func (c *inspection) include(settings map[string]any, dir string, variables types.Mapping) error {
-	files := paths(settings["path"], dir, variables)
+	files := c.paths(settings["path"], dir, variables)
 	if len(files) == 0 {
 		return nil
 	}
 
-	home := append(paths(settings["project_directory"], dir, variables), filepath.Dir(files[0]))[0]
-	envFiles := paths(settings["env_file"], dir, variables)
+	home := append(c.paths(settings["project_directory"], dir, variables), filepath.Dir(files[0]))[0]
+	envFiles := c.paths(settings["env_file"], dir, variables)
 	if len(envFiles) == 0 {
-		envFiles = defaultEnvFile(home)
+		envFiles = defaultEnvFile(c.computer, home)
 	}
 	variables, err := c.readVariables(variables, envFiles)
 	if err != nil {
@@ -210,7 +212,7 @@ func (c *inspection) referenced(path, dir string, variables types.Mapping) error
 }
 
 // paths returns the existing files in a setting that is a path or a list of paths.
-func paths(setting any, dir string, known types.Mapping) (found []string) {
+func (c *inspection) paths(setting any, dir string, known types.Mapping) (found []string) {
 	list, ok := setting.([]any)
 	if !ok {
 		list = []any{setting}
@@ -226,7 +228,7 @@ func paths(setting any, dir string, known types.Mapping) (found []string) {
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(dir, path)
 		}
-		if _, err := os.Stat(path); err == nil {
+		if _, err := c.computer.Stat(path); err == nil {
 			found = append(found, path)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	loaderpaths "github.com/compose-spec/compose-go/v2/paths"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/internal/spec/envfile"
 )
 
@@ -47,6 +47,9 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		} else {
 			l.SetProjectName(loader.NormalizeProjectName(filepath.Base(details.WorkingDir)), false)
 		}
+		if p.computer.IsPasted() {
+			confine(l)
+		}
 	})
 	if err != nil {
 		return p.lines.locate(withoutValues(err))
@@ -57,7 +60,12 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		return fmt.Errorf("the project has %d services, and the limit is %d; split it", len(services), maxServices)
 	}
 	markSources(services)
-	if err := loaderpaths.ResolveRelativePaths(model, details.WorkingDir, nil); err != nil {
+	if p.computer.IsPasted() {
+		err = checkPasted(model)
+	} else {
+		err = loaderpaths.ResolveRelativePaths(model, details.WorkingDir, nil)
+	}
+	if err != nil {
 		return err
 	}
 	dependencies, err := takeDependencies(services)
@@ -77,20 +85,20 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 	if len(o.Files) == 0 {
 		return details, errors.New("name a Compose file")
 	}
-	first, err := filepath.Abs(o.Files[0])
+	first, err := p.computer.Abs(o.Files[0])
 	if err != nil {
 		return details, err
 	}
 	details.WorkingDir, details.Environment = filepath.Dir(first), types.NewMapping(o.Environment)
 	p.dir = details.WorkingDir
 	if isWindowsPath(p.dir) && !isWindowsPath(details.Environment["PWD"]) { // its own shells don't set the variable
-		details.Environment["PWD"], _ = os.Getwd()
+		details.Environment["PWD"], _ = p.computer.Abs(".")
 	}
 
 	envFiles := o.EnvFiles
-	disabled, _ := strconv.ParseBool(os.Getenv(consts.ComposeDisableDefaultEnvFile))
+	disabled, _ := strconv.ParseBool(p.computer.Getenv(consts.ComposeDisableDefaultEnvFile))
 	if len(envFiles) == 0 && !disabled {
-		envFiles = defaultEnvFile(p.dir)
+		envFiles = defaultEnvFile(p.computer, p.dir)
 	}
 	details.Environment, err = p.readVariables(details.Environment, envFiles)
 	if err != nil {
@@ -100,7 +108,7 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 	p.lines = settingLines{}
 	check := inspection{conversion: p, seen: map[string]bool{}}
 	for _, file := range o.Files {
-		path, _ := filepath.Abs(file) // it has worked above
+		path, _ := p.computer.Abs(file) // it has worked above
 		content, err := check.file(path, p.dir, details.Environment)
 		if err != nil {
 			return details, err
@@ -111,9 +119,9 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 }
 
 // defaultEnvFile returns the .env of a directory, if it has one.
-func defaultEnvFile(dir string) []string {
+func defaultEnvFile(from computer.Access, dir string) []string {
 	path := filepath.Join(dir, ".env")
-	if info, err := os.Stat(path); err != nil || info.IsDir() {
+	if info, err := from.Stat(path); err != nil || info.IsDir() {
 		return nil
 	}
 	return []string{path}
@@ -129,7 +137,7 @@ func (p *conversion) shown(path string) string {
 
 // readVariables returns the outer variables, and those of the files that they lack.
 func (p *conversion) readVariables(outer types.Mapping, files []string) (types.Mapping, error) {
-	r := envfile.Reader{Values: map[string]string{}, Outer: outer.Resolve}
+	r := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer.Resolve}
 	for _, path := range files {
 		if err := r.Read(path, p.shown(path)); err != nil {
 			return nil, err
@@ -147,20 +155,25 @@ func (p *conversion) readServiceFiles() (err error) {
 		if s.Environment, err = p.environmentOf(s); err != nil {
 			return fmt.Errorf("services.%s.env_file: %w", name, err)
 		}
+		if p.computer.IsPasted() && len(s.LabelFiles) > 0 {
+			return fmt.Errorf("services.%s.label_file: %w", name, computer.NotPasted("the file of labels"))
+		}
 		if _, err := p.readVariables(nil, s.LabelFiles); err != nil {
 			return fmt.Errorf("services.%s.label_file: %w", name, err)
 		}
 		p.source.Services[name] = s
 	}
 
-	p.source, err = p.source.WithServicesLabelsResolved(false)
+	if !p.computer.IsPasted() {
+		p.source, err = p.source.WithServicesLabelsResolved(false)
+	}
 	return withoutValues(err)
 }
 
 // environmentOf returns the variables of a service, and those of its files that it lacks.
 func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEquals, error) {
 	own := s.Environment.Resolve(p.source.Environment.Resolve)
-	r := envfile.Reader{Values: own.ToMapping(), Outer: func(name string) (string, bool) {
+	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Outer: func(name string) (string, bool) {
 		if text, ok := p.source.Environment[name]; ok {
 			return text, true
 		}
@@ -176,6 +189,10 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 		}
 
 		err := read(f.Path, p.shown(f.Path))
+		if !bool(f.Required) && errors.Is(err, computer.ErrNotPasted) {
+			place{p, "services." + s.Name}.omit("env_file", "%v", err)
+			continue
+		}
 		if err != nil && (bool(f.Required) || !errors.Is(err, fs.ErrNotExist)) {
 			return nil, err
 		}

@@ -175,6 +175,10 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	if s.mountAdopted(at, name) {
 		return
 	}
+	if s.computer.IsPasted() {
+		s.mountPasted(at, name, v)
+		return
+	}
 	found, err := s.read(source)
 	if err != nil {
 		s.refuse("volumes", "%s can't be stored in the cluster: %v; %s", name, err, elsewhere)
@@ -271,6 +275,8 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 	switch {
 	case bool(d.External):
 		key.Name = nameOf(d.Name)
+	case d.File != "" && s.computer.IsPasted():
+		s.refuseUnpasted(field, d.File)
 	case d.File != "":
 		var err error
 		if f, err = s.read(d.File); err != nil || f.missing {
@@ -280,6 +286,9 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 		key, f.single = secret.Key(s.Namespace, variablesSecret), d.Environment
 		s.store(d.Environment, s.source.Environment[d.Environment])
 	default:
+		if _, set := s.source.Environment[d.Environment]; d.Environment != "" && !set {
+			s.note("%s is not set, and so is empty; set it in .env", d.Environment)
+		}
 		f.content = map[string]string{f.single: strings.Join(s.plain(field, d.Content), "")}
 	}
 	if use.Mode != nil && *use.Mode&0o111 != 0 {

@@ -79,7 +79,7 @@ func trySites(p *conversion, closed []optionalRoute) (*Project, error) {
 		all.routers[route.service].close(route.router, "it is on trial")
 	}
 
-	trial := newConversion()
+	trial := newConversion(p.computer)
 	trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
 	trial.separated, trial.proxies = p.separated, &all
 	services := p.source.WithServicesDisabled().Services

@@ -54,7 +54,7 @@ func readProxies(p *conversion) *proxies {
 func findContainers(p *conversion, matches func(proxy.Container) bool) (found []proxy.Container) {
 	for _, services := range []types.Services{p.source.Services, p.source.DisabledServices} {
 		for _, name := range slices.Sorted(maps.Keys(services)) {
-			c := proxy.Container{Service: services[name], Project: p.source, BoundTo: boundTo(p.source, services[name])}
+			c := proxy.Container{Service: services[name], Project: p.source, Computer: p.computer, BoundTo: boundTo(p.source, services[name])}
 			if !matches(c) {
 				continue
 			}

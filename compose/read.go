@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
@@ -114,9 +115,13 @@ func topKeys(text string) string {
 
 // Read reads the files, and those that they mount.
 func Read(ctx context.Context, o Options) (*Project, error) {
-	p := newConversion()
+	return readFrom(ctx, computer.Local(), o)
+}
+
+func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, error) {
+	p := newConversion(from)
 	p.building, p.beside = o.Build != nil, o.Beside
-	p.vars = variables{project: p.Project, ask: o.Ask, given: map[string]string{}, absolute: map[string]bool{}}
+	p.vars = variables{project: p.Project, ask: o.Ask, home: from.Home(), given: map[string]string{}, absolute: map[string]bool{}}
 	p.vars.secrets, p.vars.fallback.secrets = map[string]string{}, map[string]string{}
 	err := p.load(ctx, o)
 	if err == nil {
@@ -146,6 +151,7 @@ func (p *Project) note(format string, args ...any) {
 // conversion converts a project.
 type conversion struct {
 	*Project
+	computer  computer.Access
 	dir       string         // of the first file
 	source    *types.Project // never modified by the conversion of a service
 	vars      variables
@@ -166,12 +172,12 @@ type conversion struct {
 	takingOver bool
 }
 
-func newConversion() *conversion {
+func newConversion(from computer.Access) *conversion {
 	project := &Project{
 		Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}, labelled: map[api.Key][]string{},
 	}
 	return &conversion{
-		Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
+		Project: project, computer: from, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
 	}
 }
 
@@ -179,7 +185,7 @@ func newConversion() *conversion {
 func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 	copied := p.source.WithServicesDisabled()
 	for _, name := range names {
-		trial := newConversion()
+		trial := newConversion(p.computer)
 		trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
 		trial.separated, trial.proxies, trial.adoption = p.separated, p.proxies, p.adoption
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -34,7 +33,7 @@ func isAbsolute(name string) bool {
 }
 
 // absoluteSource returns the slashed source of a text such as /srv:/data:ro, or "" unless that is absolute.
-func absoluteSource(text string) string {
+func absoluteSource(text, home string) string {
 	drive := ""
 	if isWindowsPath(text) {
 		drive, text = text[:2], text[2:]
@@ -46,7 +45,6 @@ func absoluteSource(text string) string {
 	}
 
 	if rest, ok := strings.CutPrefix(source, "~"); ok {
-		home, _ := os.UserHomeDir()
 		source = home + rest
 	}
 	return slashed(source)

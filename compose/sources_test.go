@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/computer"
 )
 
 // mountedFrom converts a service with some mounts. For Windows, it changes what that system changes: the paths that the loader
@@ -34,7 +35,7 @@ func mountedFrom(t *testing.T, windows bool, mounts string) (*conversion, error)
 		}
 	}
 
-	p := newConversion()
+	p := newConversion(computer.Local())
 	p.vars = variables{project: p.Project, absolute: map[string]bool{}}
 	if err := p.load(t.Context(), Options{Files: []string{"C:/p/compose.yaml"}, Environment: []string{"PWD=" + top + "/C:/p"}}); err != nil {
 		t.Fatal(err)

@@ -52,7 +52,8 @@ type variables struct {
 	fallback secretSet
 	// absolute holds the paths that were written as absolute ones. After loading, all paths are.
 	absolute map[string]bool
-	expanded int // bytes that variables have inserted
+	home     string // replaces ~ in them
+	expanded int    // bytes that variables have inserted
 }
 
 // secretSet holds secret values by the names under which they are stored.
@@ -111,7 +112,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		value = v.supply(name)
 		return value, value != ""
 	})
-	if source := absoluteSource(out); source != "" && !strings.Contains(text, "PWD") {
+	if source := absoluteSource(out, v.home); source != "" && !strings.Contains(text, "PWD") {
 		v.absolute[source] = true
 	}
 	return out, cmp.Or(v.failed, err)

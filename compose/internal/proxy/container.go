@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/compose/internal/computer"
 )
 
 // Container is a service that may be a proxy.
@@ -17,6 +19,8 @@ type Container struct {
 	// Service has the variables of its env_file in its environment.
 	Service types.ServiceConfig
 	Project *types.Project
+	// Computer has the files that the service mounts.
+	Computer computer.Access
 	// BoundTo is the address of the published ports that name none.
 	BoundTo string
 	// Unreadable is the error of reading its env_file.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -72,7 +71,7 @@ func (c Container) locate(name string) (mount, error) {
 			return m, fmt.Errorf("the content of %s is not in the project", m.target)
 		}
 
-		if _, err := os.Stat(m.source); err != nil {
+		if _, err := c.Computer.Stat(m.source); err != nil {
 			return m, err
 		}
 		return mount{target: name, source: filepath.Join(m.source, strings.TrimPrefix(name, m.target))}, nil
@@ -91,13 +90,13 @@ func (c Container) readFile(name string) (string, error) {
 		return m.content, err
 	}
 
-	if _, err := os.Lstat(m.source); errors.Is(err, fs.ErrNotExist) {
+	if _, err := c.Computer.Lstat(m.source); errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("%s: %w", name, errNotMounted)
 	}
-	if info, err := os.Stat(m.source); err != nil || !info.Mode().IsRegular() {
+	if info, err := c.Computer.Stat(m.source); err != nil || !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s is not a regular file", m.source)
 	}
-	file, err := os.Open(m.source)
+	file, err := c.Computer.Open(m.source)
 	if err != nil {
 		return "", err
 	}
@@ -141,11 +140,15 @@ func (c Container) filesOfMount(root string) (names []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(m.source); m.content != "" || (err == nil && !info.IsDir()) {
+	if info, err := c.Computer.Stat(m.source); m.content != "" || (err == nil && !info.IsDir()) {
 		return []string{root}, nil
 	}
 
-	err = fs.WalkDir(os.DirFS(m.source), ".", func(name string, entry fs.DirEntry, err error) error {
+	dir, err := c.Computer.DirFS(m.source)
+	if err != nil {
+		return nil, err
+	}
+	err = fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return fmt.Errorf("list %s: %w", m.source, err)
 		}

@@ -19,7 +19,7 @@ func userRules() []Rule {
 		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "kinds/..."}},
 		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},
 		{Of: "compose", Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"}, Own: []string{
-			"api", "api/v1", "client", "compose/internal/proxy", "host", "internal/spec/envfile", "internal/spec/routing",
+			"api", "api/v1", "client", "compose/internal/...", "host", "internal/spec/envfile", "internal/spec/routing",
 			"internal/spec/device", "internal/spec/textfile", "internal/spec/update", "kinds/...", "lifecycle", "sched",
 		}},
 		{
@@ -27,8 +27,9 @@ func userRules() []Rule {
 			Libraries: []string{
 				"github.com/BurntSushi/toml", "github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4",
 			},
-			Own: []string{"internal/spec/textfile"},
+			Own: []string{"compose/internal/computer", "internal/spec/textfile"},
 		},
+		{Of: "compose/internal/computer"},
 		{
 			Of:        "deploy",
 			Libraries: slices.Concat(registry, []string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}),

@@ -3,6 +3,7 @@ package envfile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -29,6 +30,8 @@ const unset = "\x00"
 
 // Reader reads files into one set of values.
 type Reader struct {
+	// Open opens a file. Read and ReadRaw need it.
+	Open func(path string) (io.ReadCloser, error)
 	// Values gets the values. Later lines can refer to those that it has, and replace them.
 	Values map[string]string
 	// Outer returns a variable that takes precedence over Values in ${NAME}. It may be nil.
@@ -41,7 +44,7 @@ type Reader struct {
 
 // Read reads a file. name is its name in messages.
 func (r *Reader) Read(path, name string) error {
-	text, err := ReadText(path, name)
+	text, err := readText(r.Open, path, name)
 	if err != nil {
 		return err
 	}
@@ -63,7 +66,7 @@ func (r *Reader) Parse(text, name string) error {
 
 // ReadRaw reads a file in which quotes and $ have no meaning, as `docker run --env-file` does.
 func (r *Reader) ReadRaw(path, name string) error {
-	text, err := ReadText(path, name)
+	text, err := readText(r.Open, path, name)
 	if err != nil {
 		return err
 	}
@@ -85,8 +88,12 @@ func (r *Reader) ReadRaw(path, name string) error {
 }
 
 // ReadText returns the text of a file. Errors call it name.
-func ReadText(path, name string) (string, error) {
-	f, err := os.Open(path)
+func ReadText(path, name string) (string, error) { return readText(openFile, path, name) }
+
+func openFile(path string) (io.ReadCloser, error) { return os.Open(path) }
+
+func readText(open func(string) (io.ReadCloser, error), path, name string) (string, error) {
+	f, err := open(path)
 	if err != nil {
 		return "", err
 	}

@@ -19,7 +19,7 @@ func read(dir, content string) (*Reader, error) {
 		return nil, err
 	}
 
-	r := &Reader{Values: map[string]string{}}
+	r := &Reader{Open: openFile, Values: map[string]string{}}
 	return r, r.Read(path, ".env")
 }
 
