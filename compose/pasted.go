@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,7 +87,7 @@ func (s *service) mountPasted(at, name string, v types.ServiceVolumeConfig) {
 
 	isFile := path.Ext(name) != "" || strings.HasSuffix(name, "file") // as Caddyfile
 	if isFile || isAbsolute(v.Source) || !s.written(slashed(v.Source), name) {
-		s.refuseUnpasted("volumes", v.Source)
+		s.refuseUnpasted("volumes", cmp.Or(v.Source, "the source of "+v.Target))
 		return
 	}
 	s.note("%s becomes %s, which gets no files from this computer", v.Source, s.key("Volume", name))

@@ -124,6 +124,24 @@ func TestDashboard(t *testing.T) {
 	alice.works(t, "", "history web", "user:alice")
 }
 
+// Each way begins with an empty cluster, and ends with a page that the browser gets from the app.
+func TestDashboardDeploys(t *testing.T) {
+	takeCores(t)
+	installBrowserTools(t)
+	for _, file := range []string{"image.test.js", "compose.test.js"} {
+		t.Run(file, func(t *testing.T) {
+			c := withUsers(t, 1)
+			alice := c.laptop(t, "ed25519")
+			until(t, "users are on", func() bool { return c.ask(t, 1, "", "user", "add", "alice", "--key", alice.publicKey()).code == 0 })
+			alice.works(t, "", "login "+c.lab.Address(1).String())
+
+			alice.works(t, "", "context use "+labName+" -n team")
+			alice.env = append(alice.env, "GREETING=from the laptop")
+			c.browse(t, file, "DASHBOARD="+alice.dashboard(t), "MACHINE="+c.lab.Address(1).String())
+		})
+	}
+}
+
 // BenchmarkDashboard measures the time until the first page shows the cluster, without pods and with 10,000. They fit no machine, so
 // each is a problem, which is the costliest case for the page.
 func BenchmarkDashboard(b *testing.B) {

@@ -83,6 +83,9 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 	return list
 }
 
+// scalingFields decide the number of a deployment's pods.
+var scalingFields = []string{"spec.replicas", "spec.perMachine", "spec.scale.max", "spec.scaling"}
+
 func summaryOf(e *explain.Explainer, s engine.Seen) *apiv1.Summary {
 	o, table := Object(s), s.Kind.Table
 	o.Phase = observedPhase(e, s)
@@ -93,7 +96,7 @@ func summaryOf(e *explain.Explainer, s engine.Seen) *apiv1.Summary {
 		o.Fields, o.Status = nil, nil
 	case isApp(s):
 		out.Wanted = uint32(api.Fields(o.Status).Int("status.replicas"))
-		keep := slices.Clone(table.Columns)
+		keep := slices.Concat(table.Columns, scalingFields)
 		for _, name := range api.Fields(o.Fields).Keys("spec.containers") {
 			path := api.Join("spec", "containers", name, "image")
 			keep = append(keep, path)

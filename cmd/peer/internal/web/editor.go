@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -19,13 +20,13 @@ type spec struct {
 	Base string `json:"base"`
 }
 
-// change is an edit by a person. It has either Text, or Set and Unset.
+// change is an edit by a person. It has either an Input, or Set and Unset.
 type change struct {
-	// Key and Base name the object and the change that the person saw. Without them, Text describes new objects.
+	// Key and Base name the object and the change that the person saw. Without them, the Input describes new objects.
 	Key  *apiv1.Key `json:"key"`
 	Base string     `json:"base"`
 
-	Text  string     `json:"text"`
+	Input
 	Set   api.Fields `json:"set"`
 	Unset []string   `json:"unset"`
 	Note  string     `json:"note"`
@@ -36,45 +37,57 @@ func (e editor) spec(ctx context.Context, key *apiv1.Key) (out spec, err error) 
 	return out, err
 }
 
-func (e editor) plan(ctx context.Context, c *change) (*apiv1.PlanResponse, error) {
-	return submit(ctx, e, c, e.cfg.Peer.Plan)
+// planned is a plan of the peer, with the remarks of its [Translation].
+type planned struct {
+	Plan    json.RawMessage `json:"plan"`
+	Omitted []string        `json:"omitted,omitempty"`
+	Notes   []string        `json:"notes,omitempty"`
+}
+
+func (e editor) plan(ctx context.Context, c *change) (planned, error) {
+	t, err := e.translate(ctx, c)
+	if err != nil {
+		return planned{}, err
+	}
+	plan, err := e.cfg.Peer.Plan(ctx, &apiv1.ApplyRequest{Edits: t.Edits, Author: e.cfg.Author})
+	if err != nil {
+		return planned{}, t.Locate(err)
+	}
+
+	encoded, err := encode(plan)
+	return planned{Plan: encoded, Omitted: t.Omitted, Notes: t.Notes}, err
 }
 
 func (e editor) apply(ctx context.Context, c *change) (*apiv1.ApplyResponse, error) {
-	return submit(ctx, e, c, e.cfg.Peer.Apply)
-}
-
-func submit[T any](ctx context.Context, e editor, c *change, to func(context.Context, *apiv1.ApplyRequest) (*T, error)) (*T, error) {
-	edits, locate, err := e.edits(ctx, c)
+	t, err := e.translate(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-
-	answer, err := to(ctx, &apiv1.ApplyRequest{Edits: edits, Message: c.Note, Author: e.cfg.Author})
+	done, err := e.cfg.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: t.Edits, Message: c.Note, Author: e.cfg.Author})
 	if err != nil {
-		return nil, locate(err)
+		return nil, t.Locate(err)
 	}
-	return answer, nil
+	return done, nil
 }
 
-func (e editor) edits(ctx context.Context, c *change) (edits []*apiv1.Edit, locate func(error) error, err error) {
+func (e editor) translate(ctx context.Context, c *change) (Translation, error) {
 	if len(c.Set)+len(c.Unset) > 0 {
 		patch := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: c.Key, Fields: c.Set, Unset: c.Unset, BaseRev: c.Base, MustExist: true}
-		return []*apiv1.Edit{patch}, client.AsError, nil
+		return Translation{Edits: []*apiv1.Edit{patch}, Locate: client.AsError}, nil
 	}
 
-	edits, locate, err = e.cfg.Program.Parse(ctx, c.Text)
+	t, err := e.cfg.Program.Translate(ctx, c.Input)
 	switch {
 	case err != nil:
-		return nil, nil, err
-	case len(edits) == 0:
-		return nil, nil, errors.New("the text describes no object")
+		return t, err
+	case len(t.Edits) == 0:
+		return t, errors.New("the text describes no object")
 	case c.Key == nil:
-		return edits, locate, nil
-	case len(edits) > 1 || client.KeyOf(edits[0].GetKey()) != client.KeyOf(c.Key):
-		return nil, nil, fmt.Errorf("the text must describe %s and nothing else", client.KeyOf(c.Key))
+		return t, nil
+	case len(t.Edits) > 1 || client.KeyOf(t.Edits[0].GetKey()) != client.KeyOf(c.Key):
+		return t, fmt.Errorf("the text must describe %s and nothing else", client.KeyOf(c.Key))
 	}
 
-	edits[0].BaseRev, edits[0].MustExist = c.Base, true
-	return edits, locate, nil
+	t.Edits[0].BaseRev, t.Edits[0].MustExist = c.Base, true
+	return t, nil
 }

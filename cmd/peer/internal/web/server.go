@@ -20,8 +20,8 @@ type Program interface {
 	Run(ctx context.Context, args []string, in io.Reader, out io.Writer) int
 	// Spec returns an object's spec as YAML, and the change that it is based on.
 	Spec(ctx context.Context, key api.Key) (text, base string, err error)
-	// Parse returns the edits that apply the specs in a text. locate adds the places in the text to an error of the peer.
-	Parse(ctx context.Context, text string) (edits []*apiv1.Edit, locate func(error) error, err error)
+	// Translate returns the edits that an input means. It reads no file or variable of this computer.
+	Translate(ctx context.Context, in Input) (Translation, error)
 }
 
 // Config configures a [Server]. All fields but Context are required.
@@ -32,6 +32,8 @@ type Config struct {
 	Author string
 	// Context is the name by which the user knows the cluster.
 	Context string
+	// Namespace is where new objects go, unless the user names another.
+	Namespace string
 }
 
 // Server serves the dashboard to browsers on this computer.
@@ -91,15 +93,16 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 
 // session tells a page who the user is.
 type session struct {
-	User    string `json:"user"`
-	Context string `json:"context"`
+	User      string `json:"user"`
+	Context   string `json:"context"`
+	Namespace string `json:"namespace"`
 }
 
 func (s *Server) session(ctx context.Context, _ *struct{}) (session, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 
-	out := session{User: s.cfg.Author, Context: s.cfg.Context}
+	out := session{User: s.cfg.Author, Context: s.cfg.Context, Namespace: s.cfg.Namespace}
 	users, _ := s.cfg.Peer.Users(ctx, &apiv1.UsersRequest{}) // the overview reports a peer that does not answer
 	for _, u := range users.GetUsers() {
 		if u.GetSelf() {

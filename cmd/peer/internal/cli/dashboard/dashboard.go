@@ -24,6 +24,8 @@ func Command(c *command.Parts, run RunFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dashboard", Short: "Open the cluster in a browser", Aliases: []string{"ui"},
 		Long: "Serve a page about the cluster on this computer's loopback, and open it. It has your rights, and ends with this command.\n" +
+			"It shows apps and their problems, and deploys an image or a pasted Compose file. Pasted text reads no file or variable\n" +
+			"of this computer.\n\n" +
 			"The link contains a token. Anyone on this computer who has it can act as you.",
 		Example: "  peer dashboard\n  peer --on production dashboard --port 8001 --no-browser",
 		Args:    cobra.NoArgs,
@@ -40,6 +42,7 @@ func Command(c *command.Parts, run RunFunc) *cobra.Command {
 			name, _, _ := c.Conn.Context() // the call above has used it
 			server := web.New(web.Config{
 				Peer: c.Conn.Peer(), Program: dashboardProgram{c, run}, Author: c.Conn.Author(), Context: name,
+				Namespace: c.Keys.NamespaceOfNames(),
 			})
 			c.Term.Print(server.Link(l) + "\n")
 			c.Term.Say("The dashboard runs at this link until you press Ctrl-C.")

@@ -2,12 +2,15 @@ package dashboard
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/cli/specs"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/web"
+	"starling.dev/starling/compose"
 )
 
 // dashboardProgram implements [web.Program].
@@ -29,7 +32,26 @@ func (p dashboardProgram) Spec(ctx context.Context, key api.Key) (spec, base str
 	return specs.Text(ctx, p.c.Conn, key)
 }
 
-// Parse implements [web.Program].
-func (p dashboardProgram) Parse(ctx context.Context, spec string) ([]*apiv1.Edit, func(error) error, error) {
-	return specs.Parse(ctx, p.c.Fork(nil, io.Discard).Keys, spec)
+// Translate implements [web.Program].
+func (p dashboardProgram) Translate(ctx context.Context, in web.Input) (t web.Translation, err error) {
+	switch {
+	case in.App != nil:
+		return translateApp(*in.App)
+	case in.Compose != nil:
+		return p.translateCompose(ctx, *in.Compose)
+	case compose.Is([]byte(in.Text)):
+		return t, errors.New(`this is a Compose file; paste it under "New", "Compose file"`)
+	}
+
+	t.Edits, t.Locate, err = specs.Parse(ctx, p.c.Fork(nil, io.Discard).Keys, in.Text)
+	return t, err
+}
+
+func (p dashboardProgram) translateCompose(ctx context.Context, in web.Compose) (web.Translation, error) {
+	options := compose.Options{Name: in.Project, Profiles: in.Profiles, Without: in.Without}
+	edits, project, err := specs.ParseCompose(ctx, p.c.Conn.Peer(), in.Text, in.Env, options, in.Prune)
+	if err != nil {
+		return web.Translation{}, err
+	}
+	return web.Translation{Edits: edits, Omitted: project.Omitted, Notes: project.Notes, Locate: client.AsError}, nil
 }

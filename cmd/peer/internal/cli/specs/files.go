@@ -42,7 +42,16 @@ func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, 
 	if err != nil || project == nil {
 		return specs, applyEdits(specs), nil, err
 	}
-	gone, err := project.Track(ctx, c.Conn.Peer(), s.prune)
+	specs, edits, err := projectEdits(ctx, c.Conn.Peer(), project, specs, s.prune)
+	remarks(c.Term, project)
+	return specs, edits, project, err
+}
+
+// projectEdits adds a project's objects to some specs. It also returns the edits that apply them all, and delete what is gone.
+func projectEdits(
+	ctx context.Context, peer *client.Client, project *compose.Project, specs []specFile, prune bool,
+) ([]specFile, []*apiv1.Edit, error) {
+	gone, err := project.Track(ctx, peer, prune)
 	written := map[api.Key]bool{} // a spec takes precedence
 	for _, s := range specs {
 		written[s.Key] = true
@@ -53,8 +62,7 @@ func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, 
 		}
 	}
 	gone = slices.DeleteFunc(gone, func(key api.Key) bool { return written[key] || project.Objects[key] != nil })
-	remarks(c.Term, project)
-	return specs, append(applyEdits(specs), deleteEdits(gone)...), project, err
+	return specs, append(applyEdits(specs), deleteEdits(gone)...), err
 }
 
 // remarks prints the settings of Compose files that have no effect, and the notes about them.

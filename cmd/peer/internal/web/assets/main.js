@@ -21,7 +21,7 @@ function Page({ route }) {
 
   if (route.key) return html`<${ObjectPage} key=${JSON.stringify(route.key)} target=${route.key} tab=${route.tab} />`;
   if (route.page === "") return html`<${Home} />`;
-  if (route.page === "new") return html`<${NewObjects} />`;
+  if (route.page === "new") return html`<${NewObjects} tab=${route.tab} />`;
 
   const list = lists.find((l) => l.page === route.page);
   return list ? html`<${List} key=${list.page} list=${list} />` : html`<h1>There is no such page</h1>`;

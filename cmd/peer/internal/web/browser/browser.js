@@ -1,6 +1,7 @@
 // Opens the dashboard in Chromium. The tests in e2e/dashboard_test.go provide a lab, and these variables:
 //
 //   DASHBOARD    the link that `peer dashboard` has printed
+//   MACHINE      optionally, the IPv4 address that the names below example.com lead to
 //   SCREENSHOTS  optionally, a directory for a picture of each page
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -12,7 +13,8 @@ const patience = 90e3;
 
 export function launch() {
   const executablePath = process.env.CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
-  return chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
+  const hosts = process.env.MACHINE ? [`--host-resolver-rules=MAP *.example.com ${process.env.MACHINE}`, "--no-proxy-server"] : [];
+  return chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic", ...hosts] });
 }
 
 /** Starts a browser for the tests of a file, and returns the function that opens a page for one test. prepare gets it first. */
@@ -56,4 +58,20 @@ export async function audit(page, name) {
 
   if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) found.push("the page scrolls sideways");
   assert.deepEqual(found, [], name);
+}
+
+const looks = {
+  narrow: { colorScheme: "light", width: 380 },
+  dark: { colorScheme: "dark", width: 1280 },
+  light: { colorScheme: "light", width: 1280 },
+};
+
+/** Audits a page in a narrow window and in both themes. */
+export async function auditLooks(page, name) {
+  for (const [look, { colorScheme, width }] of Object.entries(looks)) {
+    await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+    await page.setViewportSize({ width, height: 800 });
+    await screenshot(page, `${name} ${look}`);
+    await audit(page, `${name}, ${look}`);
+  }
 }

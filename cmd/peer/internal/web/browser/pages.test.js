@@ -1,7 +1,7 @@
 // Visits each page. The variable STATE says whether the cluster is empty, healthy or broken.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { audit, screenshot, useBrowser } from "./browser.js";
+import { audit, auditLooks, useBrowser } from "./browser.js";
 
 const open = useBrowser();
 const state = process.env.STATE;
@@ -12,7 +12,8 @@ const web = "Deployment/default/web";
 const pages = {
   empty: {
     "": "No apps yet", apps: "No apps yet", jobs: "No jobs yet", sites: "No sites yet", volumes: "No volumes yet",
-    other: "No other objects yet", new: "Show the plan", "Deployment/default/gone": "deployment/gone does not exist",
+    other: "No other objects yet", "new/specs": "lists the fields", "new/secret": "Enter the value",
+    "Deployment/default/gone": "deployment/gone does not exist",
   },
   healthy: {
     "": "Processor", apps: "3/3", jobs: "Run now", sites: "shop.example.com", volumes: "db-0-data", machines: "Drain", other: "Secret",
@@ -26,12 +27,6 @@ const pages = {
   },
 }[state];
 
-const looks = {
-  light: { colorScheme: "light", width: 1280 },
-  dark: { colorScheme: "dark", width: 1280 },
-  narrow: { colorScheme: "light", width: 380 },
-};
-
 test(`each page of the ${state} cluster is accessible`, async (t) => {
   const page = await open(t);
   await page.getByRole("heading", { name: "Overview" }).waitFor();
@@ -40,13 +35,7 @@ test(`each page of the ${state} cluster is accessible`, async (t) => {
     await page.evaluate((hash) => (location.hash = hash), `#/${address}`);
     await page.getByRole("main").getByText(text).first().waitFor();
     await page.getByText("Loading…").first().waitFor({ state: "detached" });
-
-    for (const [look, { colorScheme, width }] of Object.entries(looks).reverse()) {
-      await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
-      await page.setViewportSize({ width, height: 800 });
-      await audit(page, `${address}, ${look}`);
-      await screenshot(page, `${state} ${address || "overview"} ${look}`);
-    }
+    await auditLooks(page, `${state} ${address || "overview"}`);
   }
 });
 

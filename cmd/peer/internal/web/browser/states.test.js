@@ -15,13 +15,13 @@ const finding = (object, severity) => ({
 });
 
 /** Opens a tab of an object. It returns the page, and a server whose calls fail if fails says so, and that can send on its streams. */
-async function show(t, object, { tab = "", problems = [], pods = [], partial = false } = {}) {
+async function show(t, object, { tab = "", problems = [], pods = [], urls = [], steps = [], partial = false } = {}) {
   const connected = {};
   const socketOf = (name) => new Promise((resolve) => (connected[name] = resolve));
   const sockets = { overview: socketOf("overview"), logs: socketOf("logs") };
   const answers = {
     session: { user: "ada", context: "" },
-    status: { objects: [{ object, steps: [], findings: [], severity: "" }] },
+    status: { objects: [{ object, steps, findings: [], severity: "" }] },
     why: { verdict: "blocked", cause: finding(object, "critical"), findings: [], description: "" },
     history: { entries: [] },
     series: { startMs: "0", stepMs: "1", series: [], missing: {} },
@@ -33,7 +33,8 @@ async function show(t, object, { tab = "", problems = [], pods = [], partial = f
     fails: () => false,
     send: async (stream, message) => (await sockets[stream]).send(JSON.stringify(message)),
     tick: () => server.send("overview", {
-      objects: server.partial ? [] : [{ object, severity: "", pods }], partial: server.partial, problems, machines: [], moreProblems: 0,
+      objects: server.partial ? [] : [{ object, severity: "", pods, urls }],
+      partial: server.partial, problems, machines: [], moreProblems: 0,
       view: { machine: "m1", timeMs: String(++minutes * 60e3), unreachable: [], voters: 1, majority: 1 },
     }),
   };
@@ -62,6 +63,22 @@ for (const [intended, tone] of [[true, "idle"], [false, "critical"]]) {
     assert.match(await page.getByRole("region", { name: "Why" }).getByRole("article").getAttribute("class"), new RegExp(tone));
   });
 }
+
+for (const [verdict, first] of [["converged", "URLs"], ["progressing", "Lifecycle"]]) {
+  test(`the page of an app that is ${verdict} leads with its ${first}`, async (t) => {
+    const step = (name, requires) => ({ step: name, state: "done", requires });
+    const { page } = await show(t, { ...item("Pod"), verdict }, { urls: ["*.example.com"], steps: [step("a", []), step("b", ["a"])] });
+
+    await page.locator("section.card").first().and(page.getByRole("region", { name: first })).waitFor();
+    assert.equal(await page.getByRole("region", { name: "URLs" }).getByRole("link").count(), 0);
+  });
+}
+
+test("an app that scales by itself has no control for replicas", async (t) => {
+  const { page } = await show(t, item("Deployment", { "spec.scale.max": "5" }));
+  await page.getByText("automatic").waitFor();
+  assert.equal(await page.getByRole("button", { name: "One more" }).count(), 0);
+});
 
 test("the first page has one problem for a cause, and folds a silenced one", async (t) => {
   const [object, site, job] = ["Deployment", "Site", "Job"].map((kind) => item(kind));

@@ -1,5 +1,5 @@
 // Edits that were not applied yet. They outlive a look at another page, and the browser asks before it discards them.
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 /** @type {Map<string, unknown>} */
 const drafts = new Map();
@@ -9,9 +9,14 @@ addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefa
 /**
  * Returns the draft with a name, and the function that replaces it. Undefined is no draft.
  * @param {string} name
+ * @param {(draft: any) => boolean} [isSecret] whether a draft may hold the value of a secret; it then ends with its page
  * @returns {[any, (draft: unknown) => void]}
  */
-export function useDraft(name) {
+export function useDraft(name, isSecret) {
+  useLayoutEffect(() => () => {
+    if (drafts.has(name) && isSecret?.(drafts.get(name))) drafts.delete(name);
+  }, [name]);
+
   const [, setLast] = useState(/** @type {unknown} */ (drafts.get(name)));
   return [drafts.get(name), (draft) => {
     if (draft === undefined) drafts.delete(name);

@@ -39,5 +39,8 @@ export function relative(ms, now) {
  */
 export const count = (n, noun) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 
-/** @param {string} text */
-export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+/**
+ * Begins a text with a capital, unless it begins with the name of a file or object.
+ * @param {string} text
+ */
+export const capital = (text) => (/^\w+[./]\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1));

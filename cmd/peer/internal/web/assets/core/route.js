@@ -1,4 +1,4 @@
-// Addresses of pages: #/apps for a list, and #/Deployment/default/web/logs for a tab of an object.
+// Addresses of pages: #/apps for a list, #/new/compose for a tab of a page, and #/Deployment/default/web/logs for a tab of an object.
 import { useEffect, useState } from "preact/hooks";
 
 /** @typedef {{page: string, key?: import("./types.js").Key, tab?: string}} Route */
@@ -12,7 +12,7 @@ export const hrefOf = (key, tab) => ["#", key.kind, key.namespace || "-", key.na
 /** @returns {Route} */
 function current() {
   const [, page = "", namespace, name, tab] = location.hash.split("/");
-  return name ? { page, key: { kind: page, namespace: namespace === "-" ? "" : namespace, name }, tab } : { page };
+  return name ? { page, key: { kind: page, namespace: namespace === "-" ? "" : namespace, name }, tab } : { page, tab: namespace };
 }
 
 export function useRoute() {

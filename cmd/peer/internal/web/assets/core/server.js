@@ -36,7 +36,7 @@ export async function call(name, request, options = {}) {
 
 /**
  * Starts a session with the token of the link, or else with the stored one. It removes the token from the address bar.
- * @returns {Promise<{user: string, context: string}>}
+ * @returns {Promise<import("./types.js").Session>}
  */
 export async function startSession() {
   const given = /^#token=(\w+)$/.exec(location.hash)?.[1];

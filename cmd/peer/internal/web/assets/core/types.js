@@ -5,12 +5,15 @@
  * @typedef {Record<string, string>} Fields
  * @typedef {"good" | "busy" | "warning" | "critical" | "idle"} Tone
  * @typedef {import("preact").ComponentChildren} Children
+ * @typedef {{user: string, context: string, namespace: string}} Session
  *
  * @typedef {{machine: string, timeMs: string, unreachable: string[], voters: number, majority: number, askManager: string}} View
  * @typedef {{key: Key, rev: string, fields: Fields, status: Fields, verdict: string, phase: string, createdMs: string}} Item
  * @typedef {{name: string, machine: string, restarts: string}} GroupedPod
  * @typedef {{verdict: string, phase: string, severity: string, revision: string, count: number, first: GroupedPod[]}} PodGroup
- * @typedef {{object: Item, severity: string, pods: PodGroup[]}} Summary
+ * @typedef {{
+ *   object: Item, severity: string, pods: PodGroup[], urls?: string[], state?: string, ready?: number, wanted?: number
+ * }} Summary that of an older peer has no state
  * @typedef {{
  *   object: Key, code: string, severity: string, rule: string, remedy: string, command: string, sinceMs: string,
  *   figures: Record<string, string>, headline?: string, detail?: string, causeId?: string
@@ -41,6 +44,7 @@
  *   key: Key, result: string, diff: FieldDiff[], steps: PlanStep[], fromMachine: string, toMachine: string, gap: string, concerns: string[]
  * }} ObjectPlan
  * @typedef {{objects: ObjectPlan[], warnings: string[]}} Plan
+ * @typedef {{plan: Plan, omitted?: string[], notes?: string[]}} Proposal
  * @typedef {{outcomes: {key: Key, rev: string, result: string}[], heldBy: string, alone: boolean, warnings: string[]}} Applied
  *
  * @typedef {{name: string, values: (number | string)[]}} Values a gap is "NaN"

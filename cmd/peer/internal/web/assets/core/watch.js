@@ -4,7 +4,7 @@ import { Failure, open, startSession } from "./server.js";
 /**
  * @typedef {object} WatchState
  * @property {import("./types.js").Overview} [overview] the last one, which is outdated while lost is set
- * @property {{user: string, context: string}} [session]
+ * @property {import("./types.js").Session} [session]
  * @property {string} [lost] why there is no watch now
  * @property {boolean} [paused] the overview is from before the tab was hidden
  * @property {boolean} [locked] the page has no valid token

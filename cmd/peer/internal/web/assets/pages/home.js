@@ -8,9 +8,9 @@ import { Charts } from "../panels/charts.js";
 import { RecentChanges } from "../panels/history.js";
 import { podCount } from "../panels/pods.js";
 import { FindingNote, toneOfFinding } from "../parts/finding.js";
-import { Card, Heading, Table } from "../parts/layout.js";
-import { Badge, EmptyOnceLoaded } from "../parts/notes.js";
-import { appColumns, lists, nameAndState, rowKey, rowsOf } from "./lists.js";
+import { Card, Heading } from "../parts/layout.js";
+import { Badge } from "../parts/notes.js";
+import { appColumns, lists, NoApps, Objects, rowsOf } from "./lists.js";
 
 const firstProblems = 5;
 const firstApps = 8;
@@ -79,17 +79,15 @@ export function Home() {
   if (cluster.partial) verdict = html`<${Badge} tone="busy">Checking…<//>`;
   else if (troubles.length + unlisted > 0) verdict = html`<${Badge} tone=${tone}>${count(troubles.length + unlisted, "problem")}<//>`;
 
-  return html`<${Heading} title="Overview" beside=${html`<span role="status">${verdict}</span>`}><a class="button" href="#/new">New</a><//>
+  return html`<${Heading} title="Overview" beside=${html`<span role="status">${verdict}</span>`}>
+      <a class="button primary" href="#/new">New</a>
+    <//>
     <${Problems} />
     <${Tiles} />
     <${WeakPoints} />
     <div class="columns">
       <${Card} title="Apps" aside=${apps.length > firstApps && html`<a href="#/apps">All ${apps.length.toLocaleString("en")}</a>`}>
-        ${apps.length > 0
-          ? html`<${Table} label="Apps" columns=${[...nameAndState, ...appColumns]} rows=${apps.slice(0, firstApps)} keyOf=${rowKey} />`
-          : html`<${EmptyOnceLoaded} title="No apps yet">
-            <a href="#/new">Write a spec</a>, or run <code>peer apply -f compose.yaml</code>.
-          <//>`}
+        ${apps.length > 0 ? html`<${Objects} label="Apps" columns=${appColumns} rows=${apps.slice(0, firstApps)} />` : html`<${NoApps} />`}
       <//>
       <${RecentChanges} />
     </div>

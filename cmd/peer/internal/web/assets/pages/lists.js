@@ -9,6 +9,8 @@ import { PodBar, Pods } from "../panels/pods.js";
 import { Actions } from "../parts/actions.js";
 import { Heading, Meter, Table } from "../parts/layout.js";
 import { EmptyOnceLoaded, Link, MachineLink, None, State, Time } from "../parts/notes.js";
+import { Replicas } from "../parts/replicas.js";
+import { FirstUrl } from "../parts/urls.js";
 
 /**
  * @import { Children, Machine, Summary } from "../core/types.js"
@@ -37,26 +39,33 @@ const ofMachine = (title, show, style) => ({ title, style, cell: (s) => html`<${
 /** @type {Column} */
 const buttons = { title: "Actions", style: "buttons", cell: (s) => html`<${Actions} of=${s.object} />` };
 
-/** @type {Column[]} */
-export const nameAndState = [
-  { title: "Name", cell: (s) => html`<${Link} to=${s.object.key} />` },
-  { title: "State", cell: (s) => html`<${State} of=${s} />` },
-];
+/**
+ * Returns an image with only the start of its digest.
+ * @param {string} image
+ */
+const short = (image) => image.replace(/@sha256:(.{8}).*/, "@$1");
+
+/** @type {Column} */
+const state = { title: "State", cell: (s) => html`<${State} of=${s} />` };
 
 /** @type {Column[]} */
 export const appColumns = [
-  { title: "Pods", cell: (s) => html`<${PodBar} of=${s} />` },
-  { title: "Image", style: "minor", cell: (s) => html`<span class="muted">${images(s.object.fields).join(", ")}</span>` },
+  { title: "URL", cell: (s) => html`<${FirstUrl} of=${s} />` },
+  { title: "Pods", style: "minor", cell: (s) => html`<${PodBar} of=${s} />` },
 ];
 
 /** @type {ListPage[]} */
 export const lists = [
   {
-    page: "apps", title: "Apps", kinds: ["Deployment", "Pod"], empty: "An app is a deployment, or a single pod.",
+    page: "apps", title: "Apps", kinds: ["Deployment", "Pod"], empty: "",
     columns: [
       ...appColumns,
-      { title: "Revision", style: "minor", cell: (s) => s.object.rev },
-      { title: "Created", style: "minor", cell: (s) => html`<${Time} ms=${s.object.createdMs} />` },
+      // An older peer sends neither the state nor the replicas.
+      { title: "Replicas", style: "minor", cell: (s) => s.state && html`<${Replicas} of=${s.object} />` },
+      {
+        title: "Image", style: "minor",
+        cell: (s) => images(s.object.fields).map((image) => html`<span class="image muted">${short(image)}</span>`),
+      },
     ],
   },
   {
@@ -127,22 +136,47 @@ export const listOf = (kind) => lists.find((l) => !l.kinds || l.kinds.includes(k
 export function rowsOf(cluster, list) {
   /** @param {Summary} s */
   const rank = (s) => Math.min(tones.indexOf(cluster.tone(s)), tones.indexOf("busy"));
-  return cluster.objects.filter((s) => listOf(s.object.key.kind) === list).sort((a, b) => rank(a) - rank(b));
+  return cluster.objects.filter((s) => listOf(s.object.key.kind) === list)
+    .sort((a, b) => rank(a) - rank(b) || a.object.key.namespace.localeCompare(b.object.key.namespace));
 }
 
 /** @param {Summary} s */
-export const rowKey = (s) => keyText(s.object.key);
+const rowKey = (s) => keyText(s.object.key);
+
+/**
+ * Lists objects by project, each with its name and state before the columns.
+ * @param {{label: string, columns: Column[], rows: Summary[]}} props
+ */
+export function Objects({ label, columns, rows }) {
+  /** @type {Column} */
+  const name = { title: "Name", cell: ({ object }) => html`<${Link} to=${object.key}>${object.key.name}<//>` };
+  /** @param {Summary} s */
+  const projectOf = (s) => s.object.key.namespace;
+
+  // Objects outside of any project have no heading, so they come first.
+  const sorted = [...rows.filter((s) => !projectOf(s)), ...rows.filter(projectOf)];
+  return html`<${Table} label=${label} columns=${[name, state, ...columns]} rows=${sorted} keyOf=${rowKey} projectOf=${projectOf} />`;
+}
+
+export const NoApps = () => html`<${EmptyOnceLoaded} title="No apps yet">
+  <a href="#/new">Run an image</a>, or <a href="#/new/compose">paste a Compose file</a>.
+<//>`;
 
 /** @param {{list: ListPage}} props */
 export function List({ list }) {
   const [filter, setFilter] = useState("");
   const all = rowsOf(useCluster(), list);
-  const rows = all.filter((s) => s.object.key.name && `${rowKey(s)} ${s.object.phase}`.includes(filter.toLowerCase()));
+  /** @param {Summary} s */
+  const words = (s) => [rowKey(s), s.object.key.namespace, s.state || s.object.phase, ...(s.urls ?? [])].join(" ");
+  const rows = all.filter((s) => s.object.key.name && words(s).includes(filter.toLowerCase()));
   const folded = all.filter((s) => !s.object.key.name);
 
-  let content = html`<${Table} label=${list.title} columns=${[...nameAndState, ...list.columns]} rows=${rows} keyOf=${rowKey} />`;
-  if (all.length === 0) {
-    content = html`<${EmptyOnceLoaded} title="No ${list.title.toLowerCase()} yet">${list.empty} <a href="#/new">Write a spec</a>.<//>`;
+  const create = list.page === "apps" ? "#/new" : "#/new/specs";
+  let content = html`<${Objects} label=${list.title} columns=${list.columns} rows=${rows} />`;
+  if (all.length === 0 && list.page === "apps") {
+    content = html`<${NoApps} />`;
+  } else if (all.length === 0) {
+    content = html`<${EmptyOnceLoaded} title="No ${list.title.toLowerCase()} yet">${list.empty} <a href=${create}>Write a spec</a>.<//>`;
   } else if (rows.length === 0) {
     content = filter ? html`<${EmptyOnceLoaded} title="Nothing matches" />` : [];
   }
@@ -150,7 +184,7 @@ export function List({ list }) {
   return html`<${Heading} title=${list.title}>
       ${all.length > 5 && html`<input type="search" aria-label="Filter" placeholder="Filter" value=${filter}
         onInput=${(/** @type {any} */ e) => setFilter(e.target.value)} />`}
-      ${list.page !== "machines" && html`<a class="button" href="#/new">New</a>`}
+      ${list.page !== "machines" && html`<a class="button primary" href=${create}>New</a>`}
     <//>
     <div class="card">${content}</div>
     ${folded.map((s) => html`<${Pods} of=${s} title="Single pods in ${s.object.key.namespace}" />`)}

@@ -12,6 +12,7 @@ import { History } from "../panels/history.js";
 import { Backups, Certificate, Copies, PodsHere, Routes, Runs } from "../panels/kinds.js";
 import { Logs } from "../panels/logs.js";
 import { groupsOf, Pods } from "../panels/pods.js";
+import { Values } from "../panels/secrets.js";
 import { Terminal } from "../panels/terminal.js";
 import { Variables } from "../panels/variables.js";
 import { Why } from "../panels/why.js";
@@ -19,6 +20,8 @@ import { Actions } from "../parts/actions.js";
 import { CommandButton } from "../parts/command.js";
 import { Facts, Heading } from "../parts/layout.js";
 import { answered, Empty, Failed, Link, MachineLink, State, Time } from "../parts/notes.js";
+import { Replicas } from "../parts/replicas.js";
+import { Urls } from "../parts/urls.js";
 
 /** @import { Children, Item, Key, ObjectState, Status, Summary } from "../core/types.js" */
 
@@ -26,7 +29,7 @@ const workloads = ["Deployment", "Job", "Pod"];
 const measured = [...workloads, "Machine", "Site", "Volume"];
 
 /** @type {Record<string, ((props: {of: Item}) => Children)[]>} */
-const panels = { Job: [Runs], Site: [Routes], Volume: [Backups, Copies], Machine: [PodsHere] };
+const panels = { Job: [Runs], Site: [Routes], Volume: [Backups, Copies], Machine: [PodsHere], Secret: [Values] };
 
 /** @param {{of: Item}} props */
 function Particulars({ of }) {
@@ -74,14 +77,20 @@ function PodLifecycle({ of }) {
 function SummaryTab({ state, summary }) {
   const { key } = state.object;
   const hasPods = key.kind === "Deployment" || (key.kind !== "Pod" && summary.pods.length > 0);
-  const lifecycle = hasPods ? html`<${PodLifecycle} of=${summary} />` : html`<${Lifecycle} steps=${state.steps} />`;
-  const charts = measured.includes(key.kind) && html`<${Charts} target=${key} />`;
+  const replicas = key.kind === "Deployment" && html`<span class="muted">Replicas</span><${Replicas} of=${state.object} />`;
 
-  return html`<${Why} state=${state} />
-    <${Particulars} of=${state.object} />
-    ${panels[key.kind]?.map((panel) => html`<${panel} of=${state.object} />`)}
-    ${hasPods && html`<${Pods} of=${summary} />`}
-    ${workloads.includes(key.kind) ? [lifecycle, charts] : [charts, lifecycle]}`;
+  // The keys let a part move without loading again.
+  const urls = html`<${Urls} key="urls" of=${summary} />`;
+  const facts = html`<${Particulars} key="facts" of=${state.object} />`;
+  const own = panels[key.kind]?.map((panel) => html`<${panel} of=${state.object} />`);
+  const pods = hasPods && html`<${Pods} key="pods" of=${summary} aside=${replicas} />`;
+  const charts = measured.includes(key.kind) && html`<${Charts} key="charts" target=${key} />`;
+  const graph = hasPods ? html`<${PodLifecycle} key="graph" of=${summary} />` : html`<${Lifecycle} key="graph" steps=${state.steps} />`;
+
+  const underWay = [state.object, ...summary.pods].some(({ verdict }) => verdict !== "converged");
+  const ofApp = underWay ? [graph, urls, pods, charts, facts] : [urls, pods, charts, facts, graph];
+  const isApp = key.kind === "Deployment" || key.kind === "Pod";
+  return html`<${Why} state=${state}>${isApp ? ofApp : [urls, facts, own, pods, charts, graph]}<//>`;
 }
 
 /**

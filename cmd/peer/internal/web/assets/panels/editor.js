@@ -13,15 +13,19 @@ import { Review } from "../parts/review.js";
  * @typedef {{text: string, base?: string}} Spec a text, and the change that it is based on
  */
 
+const secretKind = /kind\W+secret/i;
+
 /** @param {{title: string, current: Spec, target?: Key, onApplied: (applied: Applied) => void}} props */
 export function TextEditor({ title, current, target, onApplied }) {
-  const [draft, setDraft] = useDraft(`spec of ${target && keyText(target)}`);
+  const [draft, setDraft] = useDraft(`spec of ${target && keyText(target)}`, (/** @type {Spec} */ { text }) => secretKind.test(text));
   const [reviewed, setReviewed] = useState(/** @type {Spec | undefined} */ (undefined));
   /** @type {Spec} */
   const spec = draft ?? current;
 
   /** @param {any} event */
   const edit = ({ target: { value } }) => setDraft(value === current.text ? undefined : { text: value, base: spec.base });
+  /** @param {KeyboardEvent} event */
+  const shortcut = ({ key, ctrlKey, metaKey }) => key === "Enter" && (ctrlKey || metaKey) && setReviewed(spec);
   /** @param {Applied} [applied] */
   const close = (applied) => {
     setReviewed(undefined);
@@ -40,7 +44,7 @@ export function TextEditor({ title, current, target, onApplied }) {
     <div class="editor">
       <pre aria-hidden="true">${Array.from({ length: lines }, (_, i) => i + 1).join("\n")}</pre>
       <textarea aria-label="Spec as YAML" rows=${Math.max(lines + 1, 16)} wrap="off" spellcheck=${false} value=${spec.text} onInput=${edit}
-        onKeyDown=${(/** @type {KeyboardEvent} */ e) => e.key === "Enter" && (e.ctrlKey || e.metaKey) && setReviewed(spec)} />
+        autocomplete="off" onKeyDown=${shortcut} />
     </div>
     ${reviewed && html`<${Review} change=${{ key: target, ...reviewed }} onClose=${close} />`}
   <//>`;

@@ -31,20 +31,21 @@ export function PodBar({ of }) {
   if (all === 0) return html`<${None} />`;
 
   const working = of.pods.filter((g) => g.verdict === "converged" && g.phase !== "stopped").reduce((sum, g) => sum + g.count, 0);
+  const [ready = 0, wanted = 0] = of.state ? [of.ready, of.wanted] : [working, all]; // an older peer does not count them
   return html`<span class="meter" title=${of.pods.map((g) => `${g.count} ${g.phase}`).join(", ")}>
     <span class="track">
       ${groupsOf(of).reverse().map((g) => html`<span class=${toneIn(cluster, of, g)} style=${{ flex: g.count }} />`)}
     </span>
-    ${working.toLocaleString("en")}/${all.toLocaleString("en")}
+    ${ready.toLocaleString("en")}/${wanted.toLocaleString("en")}
   </span>`;
 }
 
-/** @param {{of: Summary, title?: string}} props */
-export function Pods({ of, title = "Pods" }) {
+/** @param {{of: Summary, title?: string, aside?: import("../core/types.js").Children}} props */
+export function Pods({ of, title = "Pods", aside }) {
   const cluster = useCluster();
   const { namespace } = of.object.key;
 
-  return html`<${Card} title=${title}>
+  return html`<${Card} title=${title} aside=${aside}>
     ${of.pods.length === 0 && html`<${EmptyOnceLoaded} title="It has no pods now" />`}
     ${groupsOf(of).map((group) => html`<div class="group">
       <p class="about">

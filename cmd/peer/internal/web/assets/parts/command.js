@@ -19,6 +19,9 @@ import { Dialog } from "./layout.js";
 
 const Propose = createContext(/** @type {(command: Command) => void} */ (() => {}));
 
+/** Returns the function that opens the dialog of a command. */
+export const usePropose = () => useContext(Propose);
+
 /**
  * Runs a command, and reports all its output so far after each part.
  * @param {string[]} args
@@ -82,7 +85,7 @@ export function Commands({ children }) {
 
 /** @param {{command: Command, primary?: boolean, children: import("../core/types.js").Children}} props */
 export function CommandButton({ command, primary, children }) {
-  const propose = useContext(Propose);
+  const propose = usePropose();
   return html`<button class=${primary ? "primary" : undefined} title="peer ${command.args.join(" ")}"
     onClick=${() => propose(command)}>${children}</button>`;
 }

@@ -34,22 +34,33 @@ const pageSize = 100;
 
 /**
  * Shows rows, a hundred at a time. A narrow window leaves out the minor columns.
+ * With projectOf, it groups them by project, in the order of their first rows.
  * @template T
- * @param {{label: string, columns: Column<T>[], rows: T[], keyOf?: (row: T) => string}} props
+ * @param {{label: string, columns: Column<T>[], rows: T[], keyOf?: (row: T) => string, projectOf?: (row: T) => string}} props
  */
-export function Table({ label, columns, rows, keyOf }) {
+export function Table({ label, columns, rows, keyOf, projectOf }) {
   const [shown, setShown] = useState(pageSize);
   /** @param {Column<T>} c */
   const title = (c) => (c.style === "buttons" ? html`<span class="unseen">${c.title}</span>` : c.title);
 
+  /** @type {Map<string | undefined, T[]>} */
+  const groups = new Map();
+  for (const row of rows.slice(0, shown)) {
+    const project = projectOf?.(row);
+    groups.set(project, [...(groups.get(project) ?? []), row]);
+  }
+
   return html`<div class="scroll" tabindex="0" role="group" aria-label=${label}>
       <table>
         <thead><tr>${columns.map((c) => html`<th scope="col" class=${c.style}>${title(c)}</th>`)}</tr></thead>
-        <tbody>
-          ${rows.slice(0, shown).map((row) => html`<tr key=${keyOf?.(row)}>
+        ${[...groups].map(([project, members]) => html`<tbody key=${project}>
+          ${project && html`<tr>
+            <th scope="rowgroup" colspan=${columns.length}><span class="muted">Project</span> <b>${project}</b></th>
+          </tr>`}
+          ${members.map((row) => html`<tr key=${keyOf?.(row)}>
             ${columns.map((c) => html`<td class=${c.style}>${c.cell(row)}</td>`)}
           </tr>`)}
-        </tbody>
+        </tbody>`)}
       </table>
     </div>
     ${rows.length > shown && html`<footer>

@@ -11,15 +11,14 @@ import { hrefOf } from "../core/route.js";
 export const Badge = ({ tone, children }) => html`<span class="badge ${tone}">${children}</span>`;
 
 /**
- * Shows the phase of an object, unless that would hide its trouble.
+ * Shows the state of an object. An older peer sends only the phase, which may hide its trouble.
  * @param {{of: Summary}} props
  */
 export function State({ of }) {
   const tone = useCluster().tone(of);
   const { verdict, phase } = of.object;
   const hidden = verdict === "converged" && { critical: "not serving", warning: `${phase} with warning` }[/** @type {string} */ (tone)];
-  const step = verdict === "progressing" && /^\w+$/.test(phase) && !phase.endsWith("ing"); // the bare name of a step says little
-  return html`<${Badge} tone=${tone}>${hidden || (step ? verdict : phase)}<//>`;
+  return html`<${Badge} tone=${tone}>${of.state || hidden || phase}<//>`;
 }
 
 /** @param {{ms: number | string | undefined}} props */

@@ -1,0 +1,56 @@
+package dashboard
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/web"
+	"starling.dev/starling/kinds"
+)
+
+func TestTheFormCreatesValidObjectsAndOverwritesNone(t *testing.T) {
+	const password = "pa$$=word"
+	for want, app := range map[string]web.App{
+		"deployment/a":        {Port: 5432, Volume: "/data", Variables: "# none\n\nDB_PASSWORD=${secret/db:password}\nAPI_KEY="},
+		"deployment/a site/a": {Port: 80, Host: "*"},
+		"deployment/p/a site/p/a secret/p/a-variables": {
+			Project: "p", Port: 80, Host: "A.example.com", Email: "ada@example.com", Variables: "A=b\r\nDB_PASSWORD=" + password,
+		},
+	} {
+		app.Name, app.Image = "a", "nginx"
+		got, err := translateApp(app)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var keys []string
+		for _, e := range got.Edits {
+			key := client.KeyOf(e.GetKey())
+			keys = append(keys, key.String())
+			if !e.GetMustNotExist() || strings.Contains(fmt.Sprint(e.GetFields()), password) != (key.Kind == "Secret") {
+				t.Errorf("%s: %v", key, e)
+			}
+			if _, problems := kinds.Catalog().Normalize(key.Kind, e.GetFields()); len(problems) > 0 && key.Kind != "Secret" {
+				t.Errorf("%s: %v", key, problems)
+			}
+		}
+		if strings.Join(keys, " ") != want {
+			t.Errorf("got %v, want %s", keys, want)
+		}
+	}
+}
+
+func TestTheFormRefusesWithoutQuotingValues(t *testing.T) {
+	for want, app := range map[string]web.App{
+		"needs a port": {Host: "a.example.com"},
+		"no source":    {Volume: "data:/data"},
+		"line 1":       {Variables: "export A=hunter2"},
+		"line 2":       {Variables: "A=b\nhunter2"},
+	} {
+		if _, err := translateApp(app); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v", want, err)
+		}
+	}
+}

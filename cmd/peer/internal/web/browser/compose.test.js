@@ -1,0 +1,69 @@
+// From an empty cluster to a served page, with a pasted Compose file. The tests run in order.
+// The dashboard's process has a variable GREETING of its own.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { auditLooks, useBrowser } from "./browser.js";
+import { personAt } from "./person.js";
+
+const open = useBrowser();
+const password = "correct-horse-battery";
+const env = `TAG=1\nGREETING=welcome to the shop\nDB_PASSWORD=${password}\n`;
+const web = `services:
+  web:
+    image: localhost/hello:\${TAG}
+    env_file: .env
+    environment: [GREETING]
+    labels:
+      traefik.http.routers.web.rule: Host(\`shop.example.com\`)
+      traefik.http.services.web.loadbalancer.server.port: 8080
+`;
+const db = `  db:
+    image: localhost/hello:1
+    platform: linux/amd64
+    volumes: [./data:/data]
+`;
+
+test("a Compose file with its .env becomes a served page", async (t) => {
+  const page = await open(t);
+  const { dialog, click, fill, plan, agree, sees, visit, findsNowhere } = personAt(page);
+  await click("link", "paste a Compose file");
+  await fill({ Project: "shop", "compose.yaml": web.replace(".env", fileURLToPath(import.meta.url)), ".env": env });
+  await plan("compose.test.js was not pasted");
+  await auditLooks(page, "refusal");
+  await click("button", "Close");
+
+  await fill({ "compose.yaml": web + db });
+  await page.getByText("Options:").click();
+  await auditLooks(page, "new compose");
+  await plan("Create deployment/shop/web");
+  await sees("services.db.platform", dialog);
+  assert.ok(!(await dialog.textContent()).includes(password));
+  await auditLooks(page, "plan of a project");
+  await agree();
+
+  await sees("Project shop");
+  await sees(/^ready$/, page.getByRole("row", { name: /web/ }));
+  await visit(/^http:\/\/shop\.example\.com/, "welcome to the shop");
+  await click("link", "New");
+  await sees("Only the image is required");
+  await findsNowhere(password);
+});
+
+test("a service that has left the file stays until it is pruned", async (t) => {
+  const page = await open(t);
+  const { click, fill, plan, agree, sees } = personAt(page);
+  await click("link", "New");
+  await click("link", "Compose file");
+  await fill({ "compose.yaml": `name: shop\n${web}`, ".env": env });
+  await plan("deployment/shop/db is no longer in the files");
+  await page.keyboard.press("Escape");
+
+  await page.getByText("Options:").click();
+  await page.getByRole("checkbox", { name: "Prune" }).check();
+  await plan("Delete deployment/shop/db");
+  await agree();
+  await click("link", "Apps");
+  await sees("Project shop");
+  await page.getByRole("link", { name: "db", exact: true }).waitFor({ state: "detached" });
+});
