@@ -25,7 +25,7 @@ func Local() Access { return Access{local: true} }
 // Pasted returns an access that opens only some texts, by their file names.
 func Pasted(texts map[string]string) Access { return Access{texts: texts} }
 
-// IsPasted reports whether the computer is out of reach.
+// IsPasted reports whether the access reads only pasted texts.
 func (a Access) IsPasted() bool { return !a.local }
 
 // NotPasted returns [ErrNotPasted] for a path.

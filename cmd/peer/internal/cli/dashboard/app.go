@@ -61,7 +61,7 @@ func translateApp(app web.App) (web.Translation, error) {
 }
 
 func deploymentOf(app web.App) (api.Fields, error) {
-	f := api.Fields{imageField: api.Str(app.Image)}
+	f := api.Fields{imageField: api.Str(app.Image), "spec.containers.app.defaults": api.Str("docker")}
 	switch {
 	case app.Host != "" && app.Port == 0:
 		return nil, errors.New("a host name needs a port; enter the one that the app listens on")

@@ -87,8 +87,8 @@ function SummaryTab({ state, summary }) {
   const charts = measured.includes(key.kind) && html`<${Charts} key="charts" target=${key} />`;
   const graph = hasPods ? html`<${PodLifecycle} key="graph" of=${summary} />` : html`<${Lifecycle} key="graph" steps=${state.steps} />`;
 
-  const underWay = [state.object, ...summary.pods].some(({ verdict }) => verdict !== "converged");
-  const ofApp = underWay ? [graph, urls, pods, charts, facts] : [urls, pods, charts, facts, graph];
+  const inProgress = [state.object, ...summary.pods].some(({ verdict }) => verdict !== "converged");
+  const ofApp = inProgress ? [graph, urls, pods, charts, facts] : [urls, pods, charts, facts, graph];
   const isApp = key.kind === "Deployment" || key.kind === "Pod";
   return html`<${Why} state=${state}>${isApp ? ofApp : [urls, facts, own, pods, charts, graph]}<//>`;
 }

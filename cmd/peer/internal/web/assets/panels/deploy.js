@@ -13,7 +13,7 @@ const nameOf = (image) => image.replace(/^.*\//, "").replace(/[:@].*/, "").toLow
 
 /** @param {Props} props */
 export function ImageForm({ project, onApplied }) {
-  const [values, bind] = useForm({ image: "", name: "", project: "", port: "", host: "", email: "", variables: "", volume: "" });
+  const [values, bind] = useForm("image", { image: "", name: "", project: "", port: "", host: "", email: "", variables: "", volume: "" });
   const certifiable = values.host !== "" && !values.host.includes("*");
   const app = {
     ...values, name: values.name || nameOf(values.image), project: values.project || project, port: Number(values.port),
@@ -27,7 +27,7 @@ export function ImageForm({ project, onApplied }) {
     <${Field} label="Port" type="number" min="1" max="65535" required=${values.host !== ""} ...${bind("port")}
       hint="The one that the app listens on. Without a host name, it is not published." />
     <${Field} label="Host name" ...${bind("host")}
-      hint="Such as app.example.com, which points to any machine. With *, the machines' addresses work." />
+      hint="Such as app.example.com; point it to any machine. Without a domain, enter * to use their addresses." />
     ${certifiable && html`<${Field} label="Email for HTTPS" type="email" wide ...${bind("email")}
       hint="Gets a certificate from Let's Encrypt, and accepts its terms. Without it, the app has HTTP only." />`}
     <${Field} label="Variables" rows=${3} wrap="off" ...${bind("variables")}
@@ -42,7 +42,7 @@ const listOf = (text) => text.split(/[\s,]+/).filter(Boolean);
 
 /** @param {Pick<Props, "onApplied">} props */
 export function ComposeForm({ onApplied }) {
-  const [values, bind] = useForm({ text: "", env: "", project: "", without: "", profiles: "" });
+  const [values, bind] = useForm("compose", { text: "", env: "", project: "", without: "", profiles: "" });
   const [prune, setPrune] = useState(false);
   const compose = { ...values, without: listOf(values.without), profiles: listOf(values.profiles), prune };
 

@@ -13,11 +13,12 @@ import { Review } from "../parts/review.js";
  * @typedef {{text: string, base?: string}} Spec a text, and the change that it is based on
  */
 
-const secretKind = /kind\W+secret/i;
+/** Matches the spec of a secret, and a Compose file that was pasted by mistake. */
+const confidential = /kind\W+secret|^services:/im;
 
 /** @param {{title: string, current: Spec, target?: Key, onApplied: (applied: Applied) => void}} props */
 export function TextEditor({ title, current, target, onApplied }) {
-  const [draft, setDraft] = useDraft(`spec of ${target && keyText(target)}`, (/** @type {Spec} */ { text }) => secretKind.test(text));
+  const [draft, setDraft] = useDraft(`spec of ${target && keyText(target)}`, (/** @type {Spec} */ { text }) => confidential.test(text));
   const [reviewed, setReviewed] = useState(/** @type {Spec | undefined} */ (undefined));
   /** @type {Spec} */
   const spec = draft ?? current;

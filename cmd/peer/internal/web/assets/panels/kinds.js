@@ -100,7 +100,7 @@ export function Backups({ of }) {
 
   /** @param {string} id */
   const restore = (id) => ({
-    title: `Restore ${keyText(of.key)}`, args: ["volume", "restore", shortName(of.key), "--at", id], danger: true,
+    title: `Restore ${keyText(of.key)}`, args: ["volume", "restore", keyText(of.key), "--at", id], danger: true,
     effect: "Its pods restart with the data of this backup. The present data is set aside, not deleted.",
   });
   /** @type {Column<{id: string, timeMs: string}>[]} */

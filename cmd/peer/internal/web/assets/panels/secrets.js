@@ -1,7 +1,7 @@
 // The values of secrets. The page never gets one, and holds a new one only in the dialog of its command.
 import { useState } from "preact/hooks";
 import { html } from "../core/html.js";
-import { keyText, members, shortName } from "../core/keys.js";
+import { keyText, members } from "../core/keys.js";
 import { CommandButton, usePropose } from "../parts/command.js";
 import { Field, Form, nameRule } from "../parts/form.js";
 import { Card, Table } from "../parts/layout.js";
@@ -10,7 +10,7 @@ import { Card, Table } from "../parts/layout.js";
 
 /** @type {(key: Key, name: string) => import("../parts/command.js").Command} */
 const setting = (key, name) => ({
-  title: `Set a value: ${keyText(key)}`, args: ["secret", "set", shortName(key), name], input: `Value of ${name}`,
+  title: `Set a value: ${keyText(key)}`, args: ["secret", "set", keyText(key), name], input: `Value of ${name}`,
   effect: "It replaces a value of this name, also for the apps that use it. The page never shows it again.",
 });
 

@@ -1,6 +1,6 @@
 // The buttons of each kind of object.
 import { html } from "../core/html.js";
-import { field, keyText, shortName } from "../core/keys.js";
+import { field, keyText } from "../core/keys.js";
 import { CommandButton } from "./command.js";
 
 /**
@@ -26,16 +26,16 @@ const byKind = {
   Deployment: ofWorkload,
   Pod: ofWorkload,
   Job: (o) => [
-    { label: "Run now", args: ["job", "run", shortName(o.key)] },
-    ...(field(o.status, "status.last") === "running" ? [{ label: "Cancel", args: ["job", "cancel", shortName(o.key)], danger: true }] : []),
+    { label: "Run now", args: ["job", "run", keyText(o.key)] },
+    ...(field(o.status, "status.last") === "running" ? [{ label: "Cancel", args: ["job", "cancel", keyText(o.key)], danger: true }] : []),
   ],
   Machine: (o) => [
     field(o.fields, "lifecycle.target") === "drained"
       ? { label: "Resume", args: ["machine", "resume", o.key.name], effect: "The machine accepts pods again." }
       : { label: "Drain", args: ["machine", "drain", o.key.name], effect: "Its pods and volumes move to other machines.", plans: true },
   ],
-  Volume: (o) => ("spec.backup.to" in o.fields ? [{ label: "Back up now", args: ["volume", "backup", shortName(o.key)] }] : []),
-  Alert: (o) => [{ label: "Send a test", args: ["alert", "test", shortName(o.key)] }],
+  Volume: (o) => ("spec.backup.to" in o.fields ? [{ label: "Back up now", args: ["volume", "backup", keyText(o.key)] }] : []),
+  Alert: (o) => [{ label: "Send a test", args: ["alert", "test", keyText(o.key)] }],
 };
 
 /**

@@ -15,11 +15,12 @@ export const nameRule = { pattern: "[a-z0-9]([a-z0-9\\-]*[a-z0-9])?", title: "Lo
 /**
  * Returns the values of a form, and the function that binds a field to one of them.
  * @template {Record<string, string>} T
+ * @param {string} form its name
  * @param {T} initial
  * @returns {[T, (name: keyof T) => Binding]}
  */
-export function useForm(initial) {
-  const [draft, setDraft] = useDraft(useId(), () => true);
+export function useForm(form, initial) {
+  const [draft, setDraft] = useDraft(`form for ${form}`, () => true);
   const values = draft ?? initial;
   return [values, (name) => ({ value: values[name], onValue: (value) => setDraft({ ...values, [name]: value }) })];
 }
