@@ -22,6 +22,8 @@ const (
 	volumeField = "spec.containers.app.mounts.data"
 	hostsField  = "spec.hosts"
 	emailField  = "spec.tls.acme.email"
+
+	defaultsField = "spec.containers.app.defaults"
 )
 
 // formLabels holds the form's words for them.
@@ -30,7 +32,7 @@ var formLabels = map[string]string{
 }
 
 // translateApp returns the edits that create a deployment, its site, and a secret for its passwords. They fail if one of these exists.
-func translateApp(app web.App) (web.Translation, error) {
+func translateApp(app web.App, machines []*apiv1.Object) (web.Translation, error) {
 	t := web.Translation{Locate: inFormWords}
 	create := func(kind, name string, fields api.Fields) {
 		key := &apiv1.Key{Kind: kind, Namespace: cmp.Or(app.Project, api.DefaultNamespace), Name: name}
@@ -40,6 +42,11 @@ func translateApp(app web.App) (web.Translation, error) {
 	deployment, err := deploymentOf(app)
 	if err != nil {
 		return t, err
+	}
+	if knowDockerDefaults(machines) {
+		deployment[defaultsField] = api.Str(pod.DefaultsDocker)
+	} else {
+		t.Omitted = []string{defaultsField + ": a peer is too old for Docker's defaults; run `peer upgrade`"}
 	}
 
 	passwords, secretName := api.Fields{}, app.Name+"-variables"
@@ -61,7 +68,7 @@ func translateApp(app web.App) (web.Translation, error) {
 }
 
 func deploymentOf(app web.App) (api.Fields, error) {
-	f := api.Fields{imageField: api.Str(app.Image), "spec.containers.app.defaults": api.Str("docker")}
+	f := api.Fields{imageField: api.Str(app.Image)}
 	switch {
 	case app.Host != "" && app.Port == 0:
 		return nil, errors.New("a host name needs a port; enter the one that the app listens on")

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/cli/specs"
 	"starling.dev/starling/cmd/peer/internal/command"
@@ -36,7 +37,11 @@ func (p dashboardProgram) Spec(ctx context.Context, key api.Key) (spec, base str
 func (p dashboardProgram) Translate(ctx context.Context, in web.Input) (t web.Translation, err error) {
 	switch {
 	case in.App != nil:
-		return translateApp(*in.App)
+		machines, err := p.c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+		if err != nil {
+			return t, err
+		}
+		return translateApp(*in.App, machines.GetObjects())
 	case in.Compose != nil:
 		return p.translateCompose(ctx, *in.Compose)
 	case compose.Is([]byte(in.Text)):
