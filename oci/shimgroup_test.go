@@ -94,10 +94,19 @@ func shimOf(t *testing.T, container uint32) int {
 	return stat.PPID
 }
 
+// sendSignal returns when a SIGSTOP has taken effect. Until one thread gets a processor to handle it, the others go on working.
 func sendSignal(t *testing.T, pid int, signal syscall.Signal) {
 	t.Helper()
 	if err := syscall.Kill(pid, signal); err != nil {
 		t.Fatal(err)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for signal == syscall.SIGSTOP && statOf(pid).State != "T" && alive(uint32(pid)) {
+		if !wake.After(ctx, time.Millisecond) {
+			t.Fatalf("process %d does not stop", pid)
+		}
 	}
 }
 

@@ -83,9 +83,7 @@ func TestHealthyShimIsNotKilledForItsSuccessor(t *testing.T) {
 	hanging := shimOf(t, s.newPod(0).ensure(app())[0].PID)
 
 	sendSignal(t, hanging, syscall.SIGSTOP)
-	for range 3 { // it may be busy at first
-		check()
-	}
+	check()
 	if _, runs := shimAt(s.cfg, hanging); runs {
 		t.Error("the shim that hangs was not killed")
 		s.checker()() // as the next peer would
