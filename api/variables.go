@@ -5,8 +5,10 @@ func (d *document) keepVariables(c *Catalog) {
 	kind, _ := c.KindByName(d.fields.String("kind"))
 	for path, text := range d.typed {
 		field, _ := c.FieldOf(kind.Name, path)
-		if field.Path == "spec.containers.*.env.*" && field.Type == TypeString {
+		if field.isVariable() {
 			d.fields[path] = Str(text)
 		}
 	}
 }
+
+func (f *Field) isVariable() bool { return f.Path == "spec.containers.*.env.*" && f.Type == TypeString }

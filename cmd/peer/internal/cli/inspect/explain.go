@@ -19,17 +19,31 @@ import (
 
 // ExplainCommand returns `peer explain`.
 func ExplainCommand(c *command.Parts) *cobra.Command {
-	return &cobra.Command{
-		Use: "explain FIELD|CODE", Short: "Explain a kind, a field, or the code of an error or a finding",
-		Example: "  peer explain deployment\n  peer explain pod.spec.containers.*.image\n  peer explain NoMachineFits",
+	var schema bool
+	cmd := &cobra.Command{
+		Use: "explain FIELD|CODE | --schema", Short: "Explain a kind, a field, or the code of an error or a finding",
+		Long: `Explain a kind, a field, or the code of an error or a finding.
+
+--schema prints a JSON Schema of all kinds, with the cluster's custom kinds if a peer answers. An editor with the YAML
+language server then completes, describes and checks the fields of a file that begins with this line:
+
+  # yaml-language-server: $schema=starling.schema.json`,
+		Example: "  peer explain deployment\n  peer explain pod.spec.containers.*.image\n  peer explain NoMachineFits\n" +
+			"  peer explain --schema > starling.schema.json",
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
+			if schema && len(args) > 0 {
+				return errors.New("--schema describes all kinds; leave out " + args[0])
+			}
+			if !schema && len(args) != 1 {
 				return errors.New("name a kind or a field, as in peer explain pod.spec")
 			}
 			return nil
 		},
 		ValidArgsFunction: c.Complete.Kinds,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if schema {
+				return printSchema(cmd.Context(), c)
+			}
 			if code, ok := api.CodeByName(args[0]); ok {
 				c.Term.Print(fmt.Sprintf("%s\n\n%s\n%s\n", code.Name, code.Doc, code.Do))
 				return nil
@@ -59,6 +73,23 @@ func ExplainCommand(c *command.Parts) *cobra.Command {
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&schema, "schema", false, "print a JSON Schema of all kinds, for editors and validators")
+	return cmd
+}
+
+func printSchema(ctx context.Context, c *command.Parts) error {
+	catalog, err := c.Keys.Catalog(ctx)
+	if err != nil {
+		c.Term.Say("note: the schema has only the built-in kinds: %v", err)
+		catalog = kinds.Catalog()
+	}
+
+	schema, err := catalog.JSONSchema()
+	if err != nil {
+		return err
+	}
+	c.Term.Print(string(schema) + "\n")
+	return nil
 }
 
 // findingByCode returns the documentation of a finding's code, in any case.
