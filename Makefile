@@ -16,7 +16,7 @@ TAGS    := grpcnotrace
 PROGRAM := bin/peer
 PREFIX  := /usr/local
 
-.PHONY: help build install release demo test test-system apps vm-test lint portable bench sim scale lives fuzz soak generate clean
+.PHONY: help build install release demo test test-system apps vm-test lint portable bench sim scale lives fuzz soak generate reference clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile
@@ -30,8 +30,8 @@ install: build ## Copy bin/peer to PREFIX=/usr/local; `peer install` then makes 
 
 ARCHS := amd64 arm64
 DIST  := dist
-release: VERSION := 0.1.0
-release: ## Build Debian packages, and archives for Linux, macOS and Windows, in dist, signed with the file KEY (VERSION=0.1.0, ARCHS="amd64 arm64")
+release: VERSION := 0.3.0
+release: ## Build Debian packages, and archives for Linux, macOS and Windows, in dist, signed with the file KEY (VERSION=0.3.0, ARCHS="amd64 arm64")
 	@scripts/release '$(DIST)' '$(KEY)' $(VERSION) $(ARCHS)
 
 demo: ## Bring up three machines on this one and run the examples (calls sudo)
@@ -105,7 +105,10 @@ soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROU
 
 generate: ## Generate code from api/v1/starling.proto and the rules of diagnosis, and compile the programs in C
 	go run ./internal/dev/gen
-	go test ./internal/diagnose/explain -rewrite
+	$(MAKE) reference
+
+reference: ## Generate docs/reference from the tables of fields, the help, and the lists of codes and metrics
+	go test ./api ./cmd/peer/internal/cli ./internal/diagnose/explain ./internal/telemetry/metrics -run TestReferenceIsCurrent -rewrite-docs
 
 clean: ## Remove what was built
 	rm -rf bin dist

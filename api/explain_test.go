@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/dev/manual"
 )
 
 func TestExplain(t *testing.T) {
@@ -48,25 +49,11 @@ func TestExplainAll(t *testing.T) {
 
 var rewriteDocs = flag.Bool("rewrite-docs", false, "rewrite docs/reference")
 
-// TestReferenceIsCurrent keeps docs/reference up to date with the tables. To rewrite the files,
-// run:
-//
-//	go test ./api -run TestReferenceIsCurrent -rewrite-docs
 func TestReferenceIsCurrent(t *testing.T) {
 	pages := builtin.Reference(func(kind string) string { return exampleOf(t, kind) })
 	pages["errors.md"] = api.ErrorReference()
 	for file, want := range pages {
-		path := filepath.Join("..", "docs", "reference", file)
-		if *rewriteDocs {
-			writeDoc(t, path, want)
-		}
-		got, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if string(got) != want {
-			t.Errorf("docs/reference/%s is not current; run go test ./api -run TestReferenceIsCurrent -rewrite-docs", file)
-		}
+		manual.KeepCurrent(t, "../docs/reference/"+file, want, *rewriteDocs)
 	}
 }
 
@@ -87,14 +74,4 @@ func exampleOf(t *testing.T, kind string) string {
 		t.Fatalf("%s is no spec of a %s: %v", files[0], kind, err)
 	}
 	return string(text)
-}
-
-func writeDoc(t *testing.T, path, text string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
 }

@@ -218,8 +218,8 @@ func awaitsOldContainers(s *lifecycle.Scene, of lifecycle.Subject, step lifecycl
 func whileStopping(o *lifecycle.Object, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	f.Sentence = fmt.Sprintf("%s: %s has not yet replaced its old containers; a program that ignores its stop signal is killed "+
 		"only after spec.stop.grace, which is %s", o.Key, step.Machine, o.Fields.String("spec.stop.grace"))
-	f.Remedy = finding.Run("Wait, or end the program with %s. Then make it exit at its stop signal, or lower the grace.",
-		"peer exec "+o.Key.String())
+	f.Remedy = finding.Run("Wait, or end the program from a shell: %s. Then make it exit at its stop signal, or lower the grace.",
+		"peer exec -it "+o.Key.String()+" -- sh")
 	return f
 }
 

@@ -173,3 +173,12 @@ func TestLibrariesOfNodeAreSkippedInAnyFolder(t *testing.T) {
 		t.Errorf("read %v", got.Texts)
 	}
 }
+
+func TestMessagesNamePagesThatExist(t *testing.T) {
+	got := tree(t, map[string]string{
+		"run.sh":               "echo see docs/a.md#one, docs/a.md#two, docs/b.md, docs/adr/0001 and docs/adr/0002.\n",
+		"docs/a.md":            "## One\n",
+		"docs/adr/0001-why.md": "# Why\n",
+	}).CheckLinks()
+	want(t, got, "run.sh: mention of docs/a.md#two", "run.sh: mention of docs/b.md", "run.sh: mention of docs/adr/0002")
+}

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -52,12 +53,13 @@ func (t *Tree) CheckText() (problems []string) {
 
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	mention = regexp.MustCompile(`\bdocs/(adr/\d{4}|[\w/-]+\.md(#[\w-]+)?)`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	fenced  = regexp.MustCompile("(?ms)^```.*?^```")
 	unheard = regexp.MustCompile(`[^\p{L}\p{N}\- _]`)
 )
 
-// CheckLinks reports broken links in the documents.
+// CheckLinks reports broken links in the documents, and missing pages that a message, a comment or a script names.
 func (t *Tree) CheckLinks() (problems []string) {
 	bodies := map[string]string{}
 	for _, text := range t.Texts {
@@ -70,6 +72,21 @@ func (t *Tree) CheckLinks() (problems []string) {
 			if why := t.broken(bodies, text.Path, m[1]); why != "" {
 				problems = append(problems, fmt.Sprintf("%s: link to %s: %s", text.Path, m[1], why))
 			}
+		}
+		if anywhere(text.Path) && !strings.HasPrefix(text.Path, "internal/compat/testdata/") {
+			problems = append(problems, t.brokenMentions(bodies, text)...)
+		}
+	}
+	return problems
+}
+
+// brokenMentions checks the paths of pages in any text. The number of an ADR is enough.
+func (t *Tree) brokenMentions(bodies map[string]string, text Text) (problems []string) {
+	for _, to := range mention.FindAllString(text.Body, -1) {
+		isADR := slices.ContainsFunc(t.Texts, func(page Text) bool { return strings.HasPrefix(page.Path, to+"-") })
+		isLink := strings.Contains(bodies[text.Path], "]("+to+")")
+		if why := t.broken(bodies, "", to); why != "" && !isADR && !isLink {
+			problems = append(problems, fmt.Sprintf("%s: mention of %s: %s", text.Path, to, why))
 		}
 	}
 	return problems

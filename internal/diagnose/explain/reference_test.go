@@ -3,15 +3,15 @@ package explain
 import (
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
+	"starling.dev/starling/internal/dev/manual"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/findings.md")
+var rewrite = flag.Bool("rewrite-docs", false, "rewrite docs/reference/findings.md")
 
 const referenceHead = `# Codes of findings
 
@@ -45,13 +45,5 @@ func TestReferenceIsCurrent(t *testing.T) {
 		add(k.Table.Name, k.Explainer.Codes)
 	}
 
-	const file = "../../../docs/reference/findings.md"
-	if *rewrite {
-		if err := os.WriteFile(file, []byte(b.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, err := os.ReadFile(file); err != nil || string(got) != b.String() {
-		t.Errorf("%s is out of date (%v); run go test ./internal/diagnose/explain -rewrite", file, err)
-	}
+	manual.KeepCurrent(t, "../../../docs/reference/findings.md", b.String(), *rewrite)
 }

@@ -56,12 +56,3 @@ func TestExamplesNameOnlyMetricsAndLabelsThatExist(t *testing.T) {
 		}
 	}
 }
-
-func TestGuideNamesEveryMetric(t *testing.T) {
-	guide := readText(t, "../../../docs/guide/metrics.md")
-	for _, f := range slices.Concat(OfMachine(), OfCluster()) {
-		if !strings.Contains(guide, "`"+strings.TrimPrefix(f.Name, "starling_")+"`") {
-			t.Errorf("the guide lacks %s", f.Name)
-		}
-	}
-}

@@ -1,33 +1,66 @@
 package cli
 
 import (
+	"cmp"
+	"flag"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"starling.dev/starling/internal/dev/manual"
 )
 
-// Every command that help lists is in the guide, with an example. Every command and every flag in the guide exists.
-func TestGuideAndProgramAgree(t *testing.T) {
-	raw, err := os.ReadFile("../../../../docs/guide/commands.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	guide := string(raw)
-	root := rootCommand(quiet(os.Getenv))
-	root.InitDefaultCompletionCmd()
-	for _, cmd := range leaves(root) {
-		if !strings.Contains(guide, "| `"+cmd.CommandPath()+"` |") {
-			t.Errorf("docs/guide/commands.md lacks a line for `%s`", cmd.CommandPath())
+var rewriteDocs = flag.Bool("rewrite-docs", false, "rewrite docs/reference/commands.md")
+
+func TestReferenceIsCurrent(t *testing.T) {
+	root := wholeRoot()
+	var index, sections strings.Builder
+	for _, group := range root.Groups() {
+		fmt.Fprintf(&index, "| **%s** | |\n", group.ID)
+		for _, top := range root.Commands() {
+			if top.GroupID == group.ID && top.IsAvailableCommand() {
+				fmt.Fprintf(&index, "| [%[1]s](#peer-%[1]s) | %s |\n", top.Name(), top.Short)
+				describeCommand(&sections, top, "##")
+			}
 		}
 	}
-	for line := range strings.Lines(guide) {
-		cells := strings.Split(line, " | ")
-		if path, ok := strings.CutPrefix(cells[0], "| `peer "); ok && len(cells) == 3 {
-			checkExample(t, root, strings.TrimSuffix(path, "`"), cells[2])
+
+	index.WriteString("| **Topics** | |\n")
+	for _, topic := range root.Commands() {
+		if topic.IsAdditionalHelpTopicCommand() {
+			fmt.Fprintf(&index, "| [%[1]s](#%[1]s) | %s |\n", topic.Name(), topic.Short)
+			sections.WriteString("\n## " + topic.Name() + "\n" + fence("text", topic.Long))
 		}
 	}
+
+	want := "# Commands\n\n<!-- Generated from the help of the commands; a test keeps it current. -->\n" + fence("text", root.Long) +
+		"\n| command | purpose |\n|---|---|\n" + index.String() +
+		"\n## Flags of all commands\n" + fence("text", root.PersistentFlags().FlagUsagesWrapped(flagColumns)) + sections.String()
+	manual.KeepCurrent(t, "../../../../docs/reference/commands.md", want, *rewriteDocs)
+}
+
+const flagColumns = 120
+
+func describeCommand(b *strings.Builder, cmd *cobra.Command, level string) {
+	fmt.Fprintf(b, "\n%s %s\n", level, cmd.CommandPath())
+	parts := []string{cmd.UseLine(), cmp.Or(cmd.Long, cmd.Short+"."), cmd.LocalFlags().FlagUsagesWrapped(flagColumns)}
+	b.WriteString(fence("text", strings.Join(parts, "\n\n")))
+	if cmd.HasExample() {
+		b.WriteString(fence("sh", strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n")))
+	}
+
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() && cmd.Name() != "completion" {
+			describeCommand(b, sub, level+"#")
+		}
+	}
+}
+
+func fence(language, text string) string {
+	return "\n```" + language + "\n" + strings.Trim(text, "\n") + "\n```\n"
 }
 
 // leaves returns the commands that help lists and that have no subcommands.
@@ -43,24 +76,6 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 		}
 	}
 	return list
-}
-
-func checkExample(t *testing.T, root *cobra.Command, path, example string) {
-	t.Helper()
-	cmd, _, err := root.Find(strings.Fields(path))
-	if err != nil || cmd.CommandPath() != "peer "+path {
-		t.Errorf("the guide has `peer %s`, which the program lacks", path)
-		return
-	}
-	if !strings.Contains(example, "peer "+path) {
-		t.Errorf("the example of `peer %s` is of another command: %s", path, example)
-	}
-	before, _, _ := strings.Cut(strings.Trim(example, "`\n |"), " -- ")
-	for _, word := range strings.Fields(before) {
-		if name, long := strings.CutPrefix(word, "--"); long && cmd.Flag(name) == nil {
-			t.Errorf("`peer %s` has no flag %s, which its example has", path, word)
-		}
-	}
 }
 
 // Each command has a short description, and its example uses it.
