@@ -30,9 +30,12 @@ var table = api.Table{
 	Name: "Allow", Plural: "allows", Namespaced: true, Aliases: []string{"networkpolicy", "networkpolicies", "netpol"}, Rules: rules,
 	Doc: "An Allow permits connections between pods. As soon as a namespace has one, its pods can only open and accept connections " +
 		"that an Allow of the namespace permits. A connection between two such namespaces needs an Allow in each. " +
-		"This includes clients outside the cluster, even through a host port, a Site or a Pool: only `from: {namespace: \"*\"}` admits them. " +
+		"This includes clients outside the cluster, even through a host port, a Pool, or a Site on another machine: " +
+		"only `from: {namespace: \"*\"}` admits them. " +
 		"Pods can always use DNS, and their own machine can connect to them. " +
-		"An Allow with `to.outside` is different: it limits where its pods can connect outside the cluster, and closes nothing else.",
+		"An Allow with `to.outside` is different: it limits where its pods can connect outside the cluster, and closes " +
+		"nothing else. Even without an Allow, a pod sends only from its own addresses, and can't reach the peers' ports 7946 " +
+		"and 7947 at the addresses that the cluster knows.",
 	Fields: []api.Field{
 		{Path: "spec.from.labels.*", Type: api.TypeString,
 			Doc: "The value that this label must have on the connecting pod."},
@@ -44,9 +47,10 @@ var table = api.Table{
 			Doc: "The namespace of the destination pods, or * for all."},
 		{Path: fieldOutside, Type: api.TypeStrings, Since: features.Teams,
 			Doc: "Addresses and ranges outside the cluster, in place of pods, as in [203.0.113.0/24, \"2001:db8::/32\"], or [] for none. " +
-				"The connecting pods then reach only what such Allows name. The machines and their LAN are outside, too."},
+				"The connecting pods then reach only what such Allows name. The machines and their LAN are outside, too. IPv4 hosts " +
+				"need an IPv4 range, even with ipv4: clat."},
 		{Path: fieldExcept, Type: api.TypeStrings, Since: features.Teams,
-			Doc: "Addresses and ranges within outside that this Allow does not permit."},
+			Doc: "Addresses and ranges within outside that this Allow does not permit. Another Allow still can."},
 		{Path: "spec.ports.*.port", Type: api.TypePort, Required: true,
 			Doc: "The port that the destination listens on."},
 		{Path: "spec.ports.*.lastPort", Type: api.TypePort, Computed: "the same as port", Since: features.Docker,

@@ -30,7 +30,9 @@ var table = api.Table{
 	Name: "Service", Plural: "services", Namespaced: true, Aliases: []string{"svc"}, Rules: rules,
 	Columns: []string{"status.address", "status.external"},
 	Doc: "A Service gives the ready pods with certain labels one name: NAME.NAMESPACE.svc.cluster. " +
-		"It can also have a stable IPv6 address, whose connections are distributed over these pods.",
+		"It can also have a stable IPv6 address, whose connections are distributed over these pods. A pod leaves the service " +
+		"a second before a change stops it. The pods of a machine that has not answered for 2.5s get connections only if no " +
+		"others can, until 6s after it answers again.",
 	Fields: []api.Field{
 		{Path: "spec.select.*", Type: api.TypeString,
 			Doc: "The value that this label must have on a pod of the service. All labels must match."},
@@ -53,9 +55,12 @@ var table = api.Table{
 		{Path: FieldDomains, Type: api.TypeStrings, Since: features.Docker,
 			Doc: "Domains that may follow the service's name and its local names. With backend, the service db is also db.backend."},
 		{Path: "spec.pool", Type: api.TypeString,
-			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, if the pool has both."},
+			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, " +
+				"if the pool has both. Pods see a client's address only on the machine that answers, and one of IPv4 behind the " +
+				"prefix 64:ff9b:1::."},
 		{Path: "spec.affinity", Type: api.TypeString, Default: `"none"`, Enum: []string{AffinityNone, AffinityClient},
-			Doc: "With client, all connections of a client go to the same pod until the set of pods changes. With none, they go to any pod."},
+			Doc: "With client, all connections of a client go to the same pod until the set of pods changes. With none, they go to any " +
+				"pod. Near ones then come first, unless a deployment's ready pods have different specs."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The service's target."},

@@ -23,9 +23,12 @@ func optionFields() []api.Field {
 			Doc: "The addresses or ranges of proxies in front of the site, such as a CDN. Their X-Forwarded-For names the visitor, and " +
 				"their X-Forwarded-Proto the scheme."},
 		{Path: fieldInternal, Type: api.TypeBool,
-			Doc: "Whether the site serves only pods, which call it by its name, as in http://NAME/. Allows apply to the calling pod."},
+			Doc: "Whether the site serves only pods, which call it by its name, as in http://NAME/. Allows apply to the calling pod. " +
+				"It also needs one for the pods of auth.forward, and for port 80 of the machines if its outgoing traffic is limited. " +
+				"A pod in its machine's network can't call the site."},
 		{Path: fieldPool, Type: api.TypeString,
-			Doc: "The Pool from which the site gets addresses of its own. One machine answers for each, and another takes over if it is lost."},
+			Doc: "The Pool from which the site gets addresses of its own. One machine answers for each, and another takes over if it " +
+				"is lost. They lead to all sites, by host. Keep members that may not have the certificate out of the pool."},
 		{Path: fieldCanonicalHost, Type: api.TypeString, Spell: spellHost,
 			Doc: "One of the site's hosts. Requests for the others are redirected to it."},
 		{Path: fieldPassthrough, Type: api.TypeBool,
@@ -53,7 +56,8 @@ func optionFields() []api.Field {
 		Doc: "Whether the redirect applies to its path alone, and not to those below. It then comes before all routes.",
 	}, api.Field{
 		Path: "spec.routes.*.partial", Type: api.TypeBool, Since: features.Maintenance,
-		Doc: "Whether the route's path may end within a segment, so that /admin also matches /admin.php.",
+		Doc: "Whether the route's path may end within a segment, so that /admin also matches /admin.php. With stripPath, such a " +
+			"request gets 400.",
 	}, api.Field{
 		Path: fieldExternal, Type: api.TypeStrings, Owner: LoopSites, Doc: "The site's addresses from its pool.",
 	})
@@ -67,10 +71,12 @@ func routeOptionFields(at, inherited string) []api.Field {
 		{Path: at + ".maxBody", Type: api.TypeBytes,
 			Doc: "The largest body of a request, as in 10Mi. 0 is no limit." + inherited},
 		{Path: at + ".auth.basic", Type: api.TypeString,
-			Doc: "A secret of the same namespace with a value for each user who is admitted: the password, or its hash from htpasswd."},
+			Doc: "A secret of the same namespace with a value for each user who is admitted: the password, or its hash from htpasswd. " +
+				"Hashes may be bcrypt, apr1 or SHA-1."},
 		{Path: at + ".auth.forward", Type: api.TypeString,
 			Doc: "A deployment or service that is asked about each request, as in login:http/verify, or login.NAMESPACE:http/verify. " +
-				"A status of 200 to 299 admits the request, and any other response goes to the visitor."},
+				"A status of 200 to 299 admits the request, and any other response goes to the visitor. It gets a GET with the " +
+				"visitor's headers, X-Forwarded-Method and X-Forwarded-Uri. Another namespace takes the role privileged."},
 		{Path: at + ".auth.copyHeaders", Type: api.TypeStrings,
 			Doc: "The headers that the pod gets from the response of forward, as in [Remote-User]. No visitor can send them, " +
 				"except for Authorization and Cookie on a route without forward."},
@@ -79,7 +85,8 @@ func routeOptionFields(at, inherited string) []api.Field {
 		{Path: at + ".headers.response.*", Type: api.TypeString,
 			Doc: "The value that this header has in each response. An empty one removes it." + inherited},
 		{Path: at + ".compress", Type: api.TypeBool,
-			Doc: "Whether responses with text are compressed with gzip, for visitors who accept it." + inherited},
+			Doc: "Whether responses with text are compressed with gzip, for visitors who accept it. That applies from 1Ki on, to 64 " +
+				"responses at a time on each machine." + inherited},
 		{Path: at + ".noTimeout", Type: api.TypeBool,
 			Doc: "Whether a pod may take any time for the beginning of its response, regardless of timeout."},
 		{Path: at + ".https.enabled", Type: api.TypeBool,

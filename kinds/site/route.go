@@ -68,7 +68,8 @@ func routeFields(at string, required bool) []api.Field {
 		{Path: at + ".protocol", Type: api.TypeString, Default: `"http1"`, Enum: []string{ProtocolHTTP1, ProtocolHTTP2},
 			Doc: "The protocol for requests to the pods: HTTP/1.1, which WebSockets need, or HTTP/2 without TLS, which gRPC needs."},
 		{Path: at + ".timeout", Type: api.TypeDuration, Default: `"30s"`,
-			Doc: "The time limit for the beginning of a pod's response, from the last byte of the request. The rest of the response has no limit."},
+			Doc: "The time limit for the beginning of a pod's response, from the last byte of the request. The rest of the response " +
+				"has no limit. An upload that pauses for this long gets 408."},
 		{Path: at + ".retries", Type: api.TypeInt, Default: "2",
 			Doc: "How many other pods are tried after a failed request. If a pod may have acted on it, only a GET, HEAD, OPTIONS or TRACE without a body is retried."},
 	}

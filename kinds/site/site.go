@@ -27,7 +27,10 @@ var table = api.Table{
 	Name: "Site", Plural: "sites", Namespaced: true, Aliases: []string{"ingress", "ingresses", "ing", "httproute"}, Rules: rules,
 	Columns: []string{"spec.hosts"},
 	Doc: "A Site routes HTTP and HTTPS requests to deployments and services, by host and path. Every machine serves it on ports 80 and 443 " +
-		"over IPv6 and IPv4, so the DNS names of its hosts can point to any machine.",
+		"over IPv6 and IPv4, so the DNS names of its hosts can point to any machine. Options apply in this order: " +
+		"trustedProxies, tls and canonicalHost, allow, rateLimit, cors, redirects, maxBody, auth, stripPath, headers.request, " +
+		"compress, headers.response. A request's headers may have 32Ki. A machine serves 2,048 requests over 4,096 " +
+		"connections at a time; beyond that, it ends those of the client with the most.",
 	Fields: slices.Concat([]api.Field{
 		{Path: "spec.hosts", Type: api.TypeStrings, Spell: spellHost,
 			Doc: "The site's host names, as in [shop.example.com, \"*.shop.example.com\"]. By default, all hosts that no other site names."},

@@ -39,21 +39,26 @@ func tlsFields() []api.Field {
 		{Path: "spec.tls.acme.trust", Type: api.TypeString,
 			Doc: "The absolute path of a PEM file on every machine, with the root certificate that verifies the authority's server. By default, the system's roots."},
 		{Path: fieldEABSecret, Type: api.TypeString, Since: features.Traffic,
-			Doc: "A secret of the same namespace, for an authority that requires an external account binding. Its values are keyID and hmacKey."},
+			Doc: "A secret of the same namespace, for an authority that requires an external account binding. Its values are keyID and " +
+				"hmacKey. One binding serves all sites. Keep it secret after its use, since the account's key derives from it."},
 		{Path: fieldDNSProvider, Type: api.TypeString, Since: features.Traffic,
 			Enum: []string{host.DNSCloudflare, host.DNSRFC2136, host.DNSWebhook},
 			Doc:  "How the machines add records to the zones of the hosts."},
 		{Path: fieldDNSSecret, Type: api.TypeString, Since: features.Traffic,
 			Doc: "A secret of the same namespace. Its values are token for cloudflare; keyName, key and optionally algorithm for rfc2136; " +
-				"username and password for a webhook that needs them."},
+				"username and password for a webhook that needs them. The key is a TSIG key in base64, by default for hmac-sha256."},
 		{Path: fieldDNSServer, Type: api.TypeString, Since: features.Traffic,
 			Doc: "For rfc2136, the zone's primary server, as in ns1.example.com or 192.0.2.1:5353. " +
-				"For webhook, its URL, which may leave out https://."},
+				"For webhook, its URL, which may leave out https://. A webhook gets POST URL/present and URL/cleanup, with fqdn and " +
+				"value in JSON, and must keep the name's other values. Setting this or resolvers takes the role privileged, as does a " +
+				"new host for a webhook without a secret."},
 		{Path: fieldDNSResolvers, Type: api.TypeStrings, Since: features.Traffic,
 			Doc: "The addresses of resolvers that see the zones as the authority does. By default, those of the machine."},
 
 		{Path: fieldExpires, Type: api.TypeTime, Owner: LoopSites,
-			Doc: "When the certificate from the authority expires. It is renewed after two thirds of its life, or earlier if the authority asks."},
+			Doc: "When the certificate from the authority expires. It is renewed after two thirds of its life, or earlier if the " +
+				"authority asks. A covered host that fails holds up the renewal until a sixth of the life is left, and new hosts for " +
+				"a day. To end the wait, remove it from hosts."},
 	}
 }
 
@@ -61,7 +66,8 @@ func tlsGroups() []api.Group {
 	return []api.Group{
 		{Path: "spec.tls", Doc: "The source of the site's certificate: a secret, or a certificate authority (acme). With it, HTTP requests are redirected to HTTPS; without it, the site has only HTTP."},
 		{Path: "spec.tls.acme", Doc: "An account with a certificate authority."},
-		{Path: groupDNS, Doc: "Proves control of the hosts with DNS records, in place of port 80. Wildcards need it."},
+		{Path: groupDNS, Doc: "Proves control of the hosts with DNS records, in place of port 80. Wildcards need it. " +
+			"The zone's name servers must have a record within 3m. A CNAME is followed, unless it is a wildcard."},
 	}
 }
 

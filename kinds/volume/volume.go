@@ -59,25 +59,36 @@ var table = api.Table{
 func Fields(at string) []api.Field {
 	return []api.Field{
 		{Path: at + ".size", Type: api.TypeBytes,
-			Doc: "How much the volume can hold. The space is reserved on the machine's disk, with an eighth and 320Mi more for snapshots and the file system."},
+			Doc: "How much the volume can hold. The space is reserved on the machine's disk, with an eighth and 320Mi more for " +
+				"snapshots and the file system. Adding or removing a size takes effect at the next move, and only then does a smaller " +
+				"one free space. The first machine is chosen without regard to it."},
 		{Path: at + ".type", Type: api.TypeString, Enum: []string{"directory"},
 			Doc: "Declares a volume that has no other field. Without a size, a volume is a plain directory on the machine's disk."},
 		{Path: at + ".copies", Type: api.TypeInt, Computed: "0",
-			Doc: "How many other machines keep a recent copy; at most 3."},
+			Doc: "How many other machines keep a recent copy; at most 3. A machine that is silent for 5m is replaced. The other copies " +
+				"get no update during the first round to a new one."},
 		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
 			Doc: "The time between two updates of the copies. Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
 				"An orderly shutdown sends a last one."},
 		{Path: at + ".onLoss", Type: api.TypeString, Enum: []string{"wait", lossFailover}, Computed: "that of the pod, or wait",
-			Doc: "What happens when the machine is silent. With failover, the volume continues from a copy, without the writes since. Its pods then run only while their machine reaches a majority of the voters."},
+			Doc: "What happens when the machine is silent. With failover, the volume continues from a copy, without the writes since. " +
+				"Its pods then run only while their machine reaches a majority of the voters. The copy must be younger than twice " +
+				"every plus 15m, and from after the pod was first ready. The volumes of a pod fail over together, to a machine with a " +
+				"copy of each. A change of this field ends a running job, and turning failover off needs a majority."},
 		{Path: at + ".grace", Type: api.TypeDuration, Computed: "that of the pod, or 30s",
-			Doc: "How long the machine may be silent before a failover begins."},
+			Doc: "How long the machine may be silent before a failover begins. The longest among a pod's volumes applies. The old " +
+				"lease must also end, which takes 17s: during the grace, or after it if the copy is on a member."},
 		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",
-			Doc: "Whether copies and backups show a single instant, as databases need it. The pods are paused while a snapshot is made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data."},
+			Doc: "Whether copies and backups show a single instant, as databases need it. The pods are paused while a snapshot is " +
+				"made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data. With a size, a " +
+				"copy or backup fails and is retried if the pods meanwhile overwrite half of the extra space. If that recurs, raise " +
+				"the size."},
 		{Path: at + ".snapshots.always", Type: api.TypeBool, Computed: "false", Since: features.Data,
 			Doc: "Whether each update of a workload that uses the volume, or depends on one that does, first takes a snapshot. " +
 				"Only workloads of the volume's namespace count."},
 		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3", Since: features.Data,
-			Doc: "How many snapshots a machine keeps; 1 to 100."},
+			Doc: "How many snapshots a machine keeps; 1 to 100. Those of automatic updates count separately. They don't count against " +
+				"size, and stay behind when the volume moves."},
 		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h", Since: features.Data,
 			Doc: "How long a snapshot is kept; at least 1h. Time during which its machine's peer does not run is not counted."},
 		{Path: at + ".backup.to", Type: api.TypeString,
@@ -98,7 +109,8 @@ func Groups(at string) []api.Group {
 	return []api.Group{
 		{Path: at + ".snapshots", Doc: "The snapshots that `peer apply --snapshot` takes for `peer rollback --with-data`. " +
 			"The field snapshot does not turn them on or off."},
-		{Path: at + ".backup", Doc: "Encrypted backups, which restic makes."},
+		{Path: at + ".backup", Doc: "Encrypted backups, which restic makes. After each, 2 % of the repository are read back. One that " +
+			"lacks an unreadable file is saved, but counts as failed. A restore fills the holes of sparse files."},
 		{Path: at + ".backup.keep", Doc: "Which backups are kept beside those of the last 24 hours: " + strings.Join(periods, ", ") + ". By default, all."},
 		{Path: at + ".backup.keep.*", Key: api.KeyName},
 	}
