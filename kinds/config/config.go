@@ -41,7 +41,9 @@ func Version(content string) string { return fmt.Sprintf("%.8x", sha256.Sum256([
 
 var table = api.Table{
 	Name: "Config", Plural: "configs", Namespaced: true, HoldsValues: true, Aliases: []string{"configmap", "cm"},
-	Doc: "A Config holds values and files under one name, with their history. Containers of its namespace mount them, or name them in their environment, as in ${config/app:level}.",
+	Doc: "A Config holds values and files under one name, with their history. Containers of its namespace mount them, or name them in " +
+		"their environment, as in ${config/app:level}. It holds at most 64Ki. With more than about a hundred values, it does not go " +
+		"back after a failed rollout.",
 	Fields: []api.Field{
 		{Path: "spec.values.*", Type: api.TypeString, Doc: "One value."},
 		{Path: "spec.files.*", Type: api.TypeString, Doc: "The content of one file."},
@@ -51,9 +53,14 @@ var table = api.Table{
 	},
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
-		{Path: "spec.values", Doc: "Single values, by name."},
+		{Path: "spec.values", Doc: "Single values, by name. In the config registries, HTTPS_PROXY, HTTP_PROXY and NO_PROXY replace the " +
+			"peer's variables for pulls; pods don't get them."},
 		{Path: "spec.values.*", Key: api.KeyEnv},
-		{Path: "spec.files", Doc: "Files, by name. A name such as conf.d/app.conf makes a subdirectory."},
+		{Path: "spec.files", Doc: "Files, by name. A name such as conf.d/app.conf makes a subdirectory. In the config registries, " +
+			"HOST/url replaces https://HOST, and HOST/mirrors lists addresses that are tried first, in order. The path of an address is " +
+			"a prefix of the repositories, or with /v2 in it the base of the API. HOST/ca.crt adds root certificates for one host, and " +
+			"ca.crt for all. HOST includes the port if the image's name has one. A loopback address gets plain HTTP and no proxy. " +
+			"Client certificates are not supported, and verification can't be turned off."},
 		{Path: "spec.files.*", Key: pathKey},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the config should reach."},
 	},

@@ -79,18 +79,26 @@ var own = append(podset.Own{
 	{Path: "spec.perMachine", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether there is one pod on each machine that has the labels of spec.require and is not drained. These pods have no surge."},
 	{Path: "spec.rollback", Type: api.TypeDuration, Computed: "2m, or 0s for pods with volumes",
-		Doc: "How long a pod of a new revision may fail before all pods return to the last revision that worked. Three crashes in a row are enough, too. With 0s they never return, since an older program may damage newer data."},
+		Doc: "How long a pod of a new revision may fail before all pods return to the last revision that worked. Three crashes in a row " +
+			"are enough, too. With 0s they never return, since an older program may damage newer data. A return needs a majority of the " +
+			"voters, and works for nine failed revisions in a row. A revision has worked a minute after all pods were ready, or when " +
+			"one of its configs or secrets changes in that minute."},
 	{Path: fieldOnErrors, Type: api.TypeBool, Computed: "false", Since: features.Traffic,
 		Doc: "Whether the pods also return if a new revision fails clearly more of the requests of sites than the previous one. " +
-			"That takes at least 200 requests to each."},
+			"That takes at least 200 requests to each. A request fails with no answer, with a status from 500 except 501, or if its " +
+			"visitor gives up after a second or more. Clearly more is at least one percentage point, twice the odds, and too many for " +
+			"chance. Once the previous revision has no ready pod, only an outage counts: 90% fail, and successes fall to a tenth. " +
+			"Paused rollouts and changes of only a config or secret are not judged. Requests that members pass to other machines don't " +
+			"count."},
 	{Path: fieldMin, Type: api.TypeInt, Computed: "1", Since: features.Traffic,
 		Doc: "The least number of pods; at least 1."},
 	{Path: fieldMax, Type: api.TypeInt, Since: features.Traffic,
 		Doc: "The greatest number of pods. A namespace's quota counts this number."},
 	{Path: fieldCPU, Type: api.TypeCPU, Since: features.Traffic,
-		Doc: "The processor use that each pod should have, such as 500m."},
+		Doc: "The processor use that each pod should have, such as 500m. A pod's use adds no pods until it is ready and has run for " +
+			"30s."},
 	{Path: fieldRequests, Type: api.TypeInt, Since: features.Traffic,
-		Doc: "The requests per second that each pod should get from sites."},
+		Doc: "The requests per second that each pod should get from sites. Those that a member passes to other machines add no pods."},
 	{Path: fieldDownAfter, Type: api.TypeDuration, Computed: "5m", Since: features.Traffic,
 		Doc: "How long the load must stay low before pods are removed; 10s to 1h."},
 	{Path: "spec.scaling", Type: api.TypeString,
@@ -115,7 +123,9 @@ var own = append(podset.Own{
 	{Path: "lifecycle.skip", Type: api.TypeStrings,
 		Doc: "Steps that the switch skips. `peer switch --skip` writes it."},
 	{Path: FieldPercent, Type: api.TypeInt, Default: "100",
-		Doc: "How many of the pods run the newest revision, in percent. The others run the revision that was last rolled out to all pods. `peer roll` writes it, and later changes of the spec keep it."},
+		Doc: "How many of the pods run the newest revision, in percent. The others run the revision that was last rolled out to all " +
+			"pods. `peer roll` writes it, and later changes of the spec keep it. It does not hold back new values of configs and " +
+			"secrets; a pause does."},
 	{Path: FieldRetry, Type: api.TypeInt,
 		Doc: "A number that `peer roll NAME retry` changes, so that a failed revision gets another trial."},
 	{Path: FieldPaused, Type: api.TypeBool, Default: "false",
@@ -190,7 +200,10 @@ var statusFields = []api.Field{
 
 var groups = []api.Group{
 	{Path: "spec", Doc: "The desired state, which people write: the spec of a pod, the number of pods and the limits of a rollout."},
-	{Path: "spec.scale", Doc: "Makes the number of pods follow the load, in place of replicas. It needs max, and cpu or requests."},
+	{Path: "spec.scale", Doc: "Makes the number of pods follow the load, in place of replicas. It needs max, and cpu or requests. The " +
+		"load is the mean of all pods over 15s, and may differ from the target by 10%. Idle far pods can hide an overloaded near one, " +
+		"so give each place its own deployment. No pod is removed without a majority, while none is ready, or while a machine with " +
+		"figures is silent; for requests, that is any machine."},
 	{Path: "lifecycle", Doc: "The point of its lifecycle that the deployment should reach, and how far its newest revision is rolled out."},
 	{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
 	{Path: "status.loops", Doc: "Further fields, by the loop that writes them."},

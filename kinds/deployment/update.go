@@ -38,11 +38,15 @@ var updateFields = []api.Field{
 // fieldUpdated is not one of the deployment's own fields, since its change rolls out.
 var fieldUpdated = api.Field{
 	Path: update.Images + ".*", Type: api.TypeString, Since: features.Hosting,
-	Doc: "The container's image with the digest of its last update. An apply keeps it, unless the container gets another image or refresh.",
+	Doc: "The container's image with the digest of its last update. An apply keeps it, unless the container gets another image or " +
+		"refresh. It also outlasts `peer restart`, the removal of spec.update, and a deletion.",
 }
 
 var updateGroups = []api.Group{
-	{Path: update.Settings, Doc: "Makes the containers follow their tags. A new image becomes a revision, after snapshots of the volumes."},
+	{Path: update.Settings, Doc: "Makes the containers follow their tags. A new image becomes a revision, after snapshots of the " +
+		"volumes. Each image is tried once. Updates need a majority of the voters, and take turns if they concern the same volume. They " +
+		"leave out images with a digest or below localhost/, and deployments that depend on a volume of another namespace. For a volume " +
+		"of a privileged workload, the deployment's last editor needs the role privileged."},
 	{Path: update.Images, Doc: "The images that updates have chosen, a map by container."},
 	{Path: update.Images + ".*", Key: api.KeyName},
 	{Path: update.State, Doc: "The progress of updates. An apply does not change it."},

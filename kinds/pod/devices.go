@@ -22,7 +22,8 @@ var deviceFields = []api.Field{
 			"nvidia.com/gpu=0 is one by name, nvidia.com/gpu:2 the first two of a kind, and nvidia.com/gpu=all each of them. " +
 			"A kind without a vendor, as in gpu:1, means that of any one vendor, NVIDIA first. " +
 			"If some devices of a kind have numbers as names, only these are counted. " +
-			"The pod runs on a machine that has them, and shares them with other pods."},
+			"The pod runs on a machine that has them, and shares them with other pods. The peer reads /etc/cdi, /var/run/cdi, and cdi " +
+			"in its data directory, and notices changes within 10s."},
 }
 
 var deviceForm = lazy.Regexp(`^(/[^:]+)(?::(/[^:]+))?(?::([rwm]+))?$`)

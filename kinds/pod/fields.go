@@ -17,7 +17,8 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.refresh", Type: api.TypeString,
 		Doc: "Any text, such as a time. When it is new to the pod, the image's tag is looked up in its registry again. " +
 			"The container restarts only if the image differs. " +
-			"In its pods, a deployment appends the revision and its digest."},
+			"In its pods, a deployment appends the revision and its digest. If the registry fails, a machine that has the image runs " +
+			"that one. The last ten changes of images are remembered for rollbacks, until a stop or a deletion."},
 	{Path: "spec.containers.*.role", Type: api.TypeString, Enum: []string{host.RoleInit, host.RoleSidecar},
 		Doc: "A sidecar starts first and stops last, and ends when the containers without a role have ended. Other containers start only while its startup and readiness probes pass. " +
 			"Init containers run next, in the order of their names, and each must succeed. One runs again when it changes, when the pod moves, after a power cut, and after `peer restart`."},
@@ -97,13 +98,17 @@ var podFields = []api.Field{
 		Doc: "The name of a group, such as etcd. The pods of a namespace with the same name never share a machine; a pod waits instead. " +
 			"Without it, pods with the same image only prefer different machines."},
 	{Path: "spec.dependsOn", Type: api.TypeStrings,
-		Doc: "Objects that must be up before the pod's containers start. Running containers are not affected when one of them goes down."},
+		Doc: "Objects that must be up before the pod's containers start. Running containers are not affected when one of them goes " +
+			"down. A job is up when it has succeeded. A deployment is up once all its pods were ready with its newest revision, and " +
+			"while one is. KIND/NAME means the namespace default; otherwise write KIND/NAMESPACE/NAME."},
 	{Path: whenStarted, Type: api.TypeStrings, Since: features.Docker,
 		Doc: "Those objects of dependsOn that need not be ready. It is enough that one of their pods runs."},
 	{Path: "spec.bindsTo", Type: api.TypeStrings,
 		Doc: "Objects that the pod starts and stops with. The pod requires them, and stops while one of them is stopped, being deleted or missing."},
 	{Path: "spec.restart", Type: api.TypeString, Default: `"always"`, Enum: []string{host.RestartAlways, host.RestartOnFailure, host.RestartNever},
-		Doc: "Whether a container that exited is started again."},
+		Doc: "Whether a container that exited is started again. After a failure, the pause doubles from a second to a minute. With " +
+			"always, an exit with 0 after 5s, or 1m if it has ports, is no failure and has no pause, unless its probes had kept the pod " +
+			"unready. Restarts every 2s or faster are slowed down with EntriesSpent."},
 	{Path: fieldMaxRestarts, Type: api.TypeInt, Computed: "no limit", Since: features.Hosting,
 		Doc: "With restart: on-failure, how often a container that has failed is started again. It then stays down. " +
 			"The count is reset when the container changes, the pod moves, its machine loses power, and after `peer restart`. " +
@@ -116,9 +121,12 @@ var podFields = []api.Field{
 		Computed: "replace, or wait for a pod with volumes",
 		Doc: "What happens when the pod's machine is silent. With replace, the pod runs elsewhere after its grace. With wait, it waits until the machine is back or a person decides. " +
 			"If it also writes to a directory of the machine, it stays there through a drain or a stop. " +
-			"With failover, it runs elsewhere when its lease has ended, so it never runs twice at the same time: it stops when its machine can't renew the lease. A pod with volumes fails over only if all of them have copies."},
+			"With failover, it runs elsewhere when its lease has ended, so it never runs twice at the same time: it stops when its " +
+			"machine can't renew the lease. A pod with volumes fails over only if all of them have copies. If you stop or delete a pod " +
+			"with failover on a silent machine, no other takes its place until that machine is back or removed."},
 	{Path: "spec.grace", Type: api.TypeDuration, Default: `"30s"`,
-		Doc: "How long the pod's machine may be silent before the pod is replaced."},
+		Doc: "How long the pod's machine may be silent before the pod is replaced. After the majority of the voters was lost, silent " +
+			"machines get as long as that lasted to reconnect, at most 30s."},
 	{Path: "spec.network.ipv4", Type: api.TypeString, Default: `"masquerade"`, Enum: []string{host.IPv4Masquerade, host.IPv4CLAT, host.IPv4None},
 		Doc: "How the pod reaches the IPv4 internet. With masquerade, it has a private IPv4 address. With clat, it has IPv6 only, and IPv4 is translated. In both cases its connections leave from its machine's address. With none, it has no IPv4."},
 	{Path: "spec.network.ipv4Names", Type: api.TypeBool, Computed: "false",

@@ -44,7 +44,8 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.devices", Type: api.TypeStrings,
 		Doc: "Devices of the machine, or directories of them, as in [/dev/kvm, \"/dev/sdb:/dev/disk:r\"]. " +
 			"The pod runs on a machine that has them. Machines don't report paths outside of /dev, consoles, loop devices and the like, " +
-			"or any if their names exceed 12Ki; choose the machine with spec.require then."},
+			"or any if their names exceed 12Ki; choose the machine with spec.require then. If a path disappears, the pod moves with its " +
+			"volumes to a machine that has it, so name a particular stick by /dev/serial/by-id."},
 	{Path: "spec.containers.*.ulimits.*", Type: api.TypeString,
 		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit. The default of nofile is 1024:524288."},
 	{Path: "spec.host", Type: api.TypeStrings,

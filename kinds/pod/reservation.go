@@ -10,7 +10,8 @@ import (
 
 var reservationFields = []api.Field{
 	{Path: "spec.containers.*.resources.reserve.cpu", Type: api.TypeCPU, Computed: "resources.cpu", Since: features.Hosting,
-		Doc: "The cores that are reserved for the container. They are also its weight on a busy machine."},
+		Doc: "The cores that are reserved for the container. They are also its weight on a busy machine. None, or less than 50m, weighs " +
+			"as much as 50m."},
 	{Path: "spec.containers.*.resources.reserve.memory", Type: api.TypeBytes, Computed: "resources.memory", Since: features.Hosting,
 		Doc: "The memory that is reserved for the container. " +
 			"When the machine runs out of memory, the kernel prefers to kill it over one that has reserved its whole limit."},

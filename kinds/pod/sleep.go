@@ -21,7 +21,12 @@ const minSleep, maxSleep = time.Second, 30 * 24 * time.Hour
 var sleepFields = []api.Field{
 	{Path: FieldSleep, Type: api.TypeDuration, Computed: "never", Since: features.Traffic,
 		Doc: "How long the pod may be without an incoming TCP connection before its containers are stopped. " +
-			"It stays ready and keeps its address, its files and its reservations. The next connection waits while they start again."},
+			"It stays ready and keeps its address, its files and its reservations. The next connection waits while they start again. It " +
+			"waits for at most 2m, and a site's request for 1m or its longer timeout. Init containers don't run again. The commands " +
+			"exec, cp and forward also wake the pod, as do a restart, a move, and the start of a pod that depends on it. Probes, UDP, " +
+			"logs and backups don't, and nothing does while its machine's peer is down. A pod stays awake while it is not ready, " +
+			"listens on no TCP port, or shares a volume that fails over. Sleep rules out the machine's network, network.interfaces, " +
+			"failover, runsc and kata. It needs the kernel modules nft_log, nfnetlink_log and tcp_diag."},
 }
 
 // The codes of the findings that a pod's machine has about its sleep.

@@ -41,7 +41,10 @@ func Kind() lifecycle.Kind {
 var table = api.Table{
 	Name: "Secret", Plural: "secrets", Namespaced: true, HoldsValues: true, Sealed: true,
 	Doc: "A Secret holds passwords, keys and certificates. Containers of its namespace mount them as files, or name them in their environment, as in ${secret/db:password}. " +
-		"Its spec and its history show only references to the values. Deleting it erases them.",
+		"Its spec and its history show only references to the values. Deleting it erases them. Where a pod's status quotes output, each " +
+		"piece of six bytes of a value is masked, also in base64, hexadecimal, or escaped for a URL, JSON or HTML. Shorter pieces, " +
+		"hashes and other encodings are not. Nothing is quoted if a revision of a value is missing or shorter than 8 bytes, if all " +
+		"exceed 256Ki, or with unpack.",
 	Fields: []api.Field{
 		{Path: Values + ".*", Type: api.TypeString,
 			Doc: "One value. The peer replaces it with a reference. An apply keeps the values that the file doesn't name; `peer secret unset` removes one."},
@@ -53,7 +56,8 @@ var table = api.Table{
 	},
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
-		{Path: Values, Doc: "The values, by name."},
+		{Path: Values, Doc: "The values, by name. Each has at most 8Mi. If both sides of a partition create the secret, one side's " +
+			"values count, and the next apply adds the others as NAME.other."},
 		{Path: Values + ".*", Key: config.FileKey},
 		{Path: Generate, Doc: "The values that are generated if they are missing, by name."},
 		{Path: Generate + ".*", Key: config.FileKey},
