@@ -4,6 +4,10 @@
 #
 # STARLING_MACHINES says how many (3). Needs Go and make on the host, to build the program.
 # See "Virtual machines" in docs/guide/lab.md.
+#
+# Without /dev/kvm, QEMU emulates the machines, and each takes minutes to start. The settings for VirtualBox are untested.
+# If the setup of a machine fails, fix the problem and run `vagrant up --provision`.
+# `vagrant destroy m2` and `vagrant up m2` replace a machine. A cluster of two loses its majority by that.
 
 ENV["VAGRANT_NO_PARALLEL"] = "1" # the first machine creates the cluster, the others join it
 

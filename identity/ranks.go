@@ -13,6 +13,30 @@ import (
 // A machine has one of two ranks. A manager may issue every record and write every change. A member may only remove itself, and
 // write results, which the fold keeps apart. A machine is a member if a [Grant] with Member admitted it, or after its [Demote].
 // See docs/adr/0360.
+//
+// docs/guide/security.md states the main risks of a stolen member. Until it is removed, it can also:
+//
+//   - keep deployments with spec.scale from shrinking, and make those whose pods it runs grow to their max;
+//   - add false figures to a site's status, and lines in its own name to access logs, merged logs and events. These can delay or
+//     displace the lines of others, and so end an alert about a pod that keeps losing its readiness;
+//   - cause a few warnings about sites and services, whose IDs end in ":reported", and make a service's problem critical;
+//   - steer the copies of its volumes to any allowed machine, and take several times their size there, or without a size the disk;
+//   - offer false copies for a recovery, and report a false fencing token. The volume then needs `peer volume recover`, or the
+//     STARLING_FENCE of its pods stops increasing, also on later machines;
+//   - block the lease of a pod that has run on it;
+//   - seem near by answering probes early, and so get all connections of a machine whose other pods are far;
+//   - see the sizes and times of the connections that it carries;
+//   - use up the invitation of a machine that joins through it, or that waits for a call, and cause a few changes of the gossip key;
+//   - cut off the reports of a member that reaches a single manager, if that manager is then lost. That member must join again;
+//   - report an old release, so that specs with newer fields are refused, and `peer logs --all` reads only the current pods;
+//   - claim the WireGuard key or the IPv4 aliases of a member with an earlier release, and in the network mode cloud any IPv6 address;
+//   - report a false address, which can lower the MTU of another machine's new pods, or shut out a reader of metrics. So aliases and
+//     pools don't avoid the networks that a member reports.
+//
+// A demoted voter can keep its seat, and seat other stolen members, while the managers are no majority without it. Its removal forces a
+// reset of the quorum if it is one of two voters. A machine that has not heard of a demotion passes on any number of the demoted key's
+// records, and may keep another history if that machine is demoted again from an old disk. A removed manager can mark the cluster as
+// having members, which shuts out the releases without them.
 
 // ErrRivalDemotion means that a former manager has signed a second [Demote].
 var ErrRivalDemotion = errors.New("the machine has been demoted already")

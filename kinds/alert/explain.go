@@ -27,13 +27,17 @@ const (
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
-			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried."},
-			{Code: receiverDrops, Means: "The alert's URL is that of a service that accepts its messages, but is known not to show them."},
+			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried. " +
+				"Attempts are at most 5 minutes apart, unless the receiver asks for more. After 400, 403, 413 or 422, it is sent " +
+				"without causes and remedies."},
+			{Code: receiverDrops, Means: "The alert's URL is that of a service that accepts its messages, but is known not to show them, " +
+				"such as a workflow of Microsoft Teams. Send mail to the channel instead."},
 			{Code: recipientRefused, Means: "The mail server refused a recipient of the alert's last message. Only the others got it."},
 			{Code: heartbeatFails, Means: "The last request for the URL of the alert's heartbeat has failed."},
 			{Code: onlyUnmatched, Means: "An entry of the alert's only names an object that it does not cover. Only `why` shows that."},
 			{Code: senderTooOld, Means: "A manager's release lacks alerts. An alert that falls to that machine is not sent."},
-			{Code: TooManyProblems, Means: "More problems are firing than an alert keeps track of. Only its receiver is told that."},
+			{Code: TooManyProblems, Means: "More problems are firing than an alert keeps track of. Only its receiver is told that. " +
+				"An alert tracks 120, of which 80 may be less than critical."},
 			{Code: api.ValueMissing, Means: "A secret lacks a value that the alert needs."},
 		},
 		Findings: findings, Describe: describe,

@@ -58,13 +58,18 @@ const (
 )
 
 const patternForms = "Each is a code (ImageNotFound), a kind (volume), an object (deployment/shop/web), or an object with a code " +
-	"(machine/m1:DiskFull). A * stands for any text."
+	"(machine/m1:DiskFull). A * stands for any text. " +
+	"An object without a namespace matches in all. A silent machine is selected too while a selected object waits for it."
 
 var table = api.Table{
 	Name: KindName, Plural: "alerts", Namespaced: true, Level: 3, Rules: rules,
 	Columns: []string{fieldFiring, fieldSilenced, fieldWaiting, fieldSent},
 	Doc: "An Alert sends a message when a problem has lasted a while, and another when it is over. In the namespace default it covers " +
-		"the whole cluster. In any other, it covers that namespace and the machines.",
+		"the whole cluster. In any other, it covers that namespace and the machines. " +
+		"It takes the role privileged to create one, to change its receiver, and for any change in default. Problems that are due " +
+		"together share a message. While messages follow each other, the pause between them doubles up to 5 minutes, unless a new " +
+		"problem is critical. A problem is sent again if it becomes more severe. Each side of a partition that has a manager sends " +
+		"its own messages.",
 	Fields: slices.Concat(newInOperations(receiverFields), newInOperations(selectionFields), statusFields, []api.Field{
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady}, Doc: "The alert's target."},
 	}),
@@ -94,11 +99,15 @@ var table = api.Table{
 
 var receiverFields = []api.Field{
 	{Path: "spec." + FormWebhook, Type: api.TypeString,
-		Doc: "The URL that gets the messages as JSON. Like all URLs and passwords here, it is in a secret: ${secret/alerts:url}."},
+		Doc: "The URL that gets the messages as JSON. Like all URLs and passwords here, it is in a secret: ${secret/alerts:url}. " +
+			"Redirects are not followed. A problem lists up to 100 objects in `affected`. A resolved one has `ended`, and `missed` " +
+			"if its beginning was not delivered. A test has `test`, and no problems."},
 	{Path: "spec." + FormSlack, Type: api.TypeString,
-		Doc: "The URL of an incoming webhook of Slack, or of a chat that accepts the same form."},
+		Doc: "The URL of an incoming webhook of Slack, or of a chat that accepts the same form. " +
+			"A URL of Discord is adapted; that was not tried with the real service."},
 	{Path: "spec." + FormNtfy, Type: api.TypeString, Doc: "The URL of an ntfy topic."},
-	{Path: fieldToken, Type: api.TypeString, Doc: "A bearer token for that URL."},
+	{Path: fieldToken, Type: api.TypeString, Doc: "A bearer token for that URL. " +
+		"A login in the URL works too."},
 	{Path: groupMail + ".to", Type: api.TypeStrings, Doc: "The addresses of the recipients."},
 	{Path: groupMail + ".from", Type: api.TypeString, Computed: "user if that is an address, or else the first recipient",
 		Doc: "The address of the sender."},
@@ -108,7 +117,8 @@ var receiverFields = []api.Field{
 	{Path: fieldTLS, Type: api.TypeString, Enum: []string{TLSStart, TLSImplicit, TLSNone}, Computed: "tls on port 465, or else starttls",
 		Doc: "How the connection is encrypted. A login needs encryption."},
 	{Path: fieldHeartbeat, Type: api.TypeString,
-		Doc: "A URL that is requested every minute, so that a service outside notices when the whole cluster is gone."},
+		Doc: "A URL that is requested every minute, so that a service outside notices when the whole cluster is gone. " +
+			"The requests also stop while the sender can't write to its disk."},
 }
 
 var selectionFields = []api.Field{
@@ -118,11 +128,14 @@ var selectionFields = []api.Field{
 		Doc: "Limits an alert of the namespace default to these namespaces. Problems of machines still count."},
 	{Path: fieldOnly, Type: api.TypeStrings, Doc: "Limits the alert to these problems. " + patternForms},
 	{Path: fieldExcept, Type: api.TypeStrings, Doc: "Problems that are never announced, in the forms of only."},
-	{Path: fieldFor, Type: api.TypeDuration, Default: `"2m"`, Doc: "How long a problem must last before it is announced."},
+	{Path: fieldFor, Type: api.TypeDuration, Default: `"2m"`, Doc: "How long a problem must last before it is announced. " +
+		"The message comes up to 45 seconds later."},
 	{Path: fieldEndAfter, Type: api.TypeDuration, Default: `"2m"`,
-		Doc: "How long a problem must be gone before its end is announced. It doubles for a problem that keeps returning."},
+		Doc: "How long a problem must be gone before its end is announced. It doubles for a problem that keeps returning. " +
+			"No problem ends while a machine that works for its object is silent."},
 
-	{Path: FieldSilences + ".*.match", Type: api.TypeStrings, Doc: "The problems, in the forms of spec.only. By default, all."},
+	{Path: FieldSilences + ".*.match", Type: api.TypeStrings, Doc: "The problems, in the forms of spec.only. By default, all. " +
+		"The silence of a cause covers its effects, unless those are more severe. The end of an announced problem is still sent."},
 	{Path: FieldSilences + ".*.until", Type: api.TypeTime, Required: true, Doc: "The end of the silence."},
 	{Path: FieldSilences + ".*.note", Type: api.TypeString, Doc: "The reason. `peer why` shows it with its author."},
 	{Path: FieldTest, Type: api.TypeInt, Doc: "A counter that `peer alert test` increments."},

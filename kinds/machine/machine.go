@@ -22,7 +22,10 @@ const FieldEvict = maintenance.FieldEvict
 
 var table = api.Table{
 	Name: "Machine", Plural: "machines", Aliases: []string{"node", "no", "host"}, OnMachine: true, IsMachine: true,
-	Doc: "A machine is a computer in the cluster. Its key identifies it, so its address may change.",
+	Doc: "A machine is a computer in the cluster. Its key identifies it, so its address may change. " +
+		"At a shutdown, its pods leave their services and stop, each after those that depend on it, and its volumes send a last " +
+		"copy. After 5 minutes no pod waits for another, and after 12 the rest are killed. Their grace begins only when the machine " +
+		"is silent. Shut down the voters last, since pods with failover are killed without a majority.",
 	Fields: append([]api.Field{
 		{Path: "spec.labels.*", Type: api.TypeString,
 			Doc: "The value of one label. Pods require it with spec.require. Voters and new copies of volumes spread by the label zone."},

@@ -17,7 +17,9 @@ func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			{Code: quotaUsed, Means: "How much of its quota the namespace uses."},
-			{Code: overQuota, Means: "The namespace uses more than its quota, or has workloads without a limit. They keep running."},
+			{Code: overQuota, Means: "The namespace uses more than its quota, or has workloads without a limit. They keep running. " +
+				"That follows a lowered quota, concurrent changes, or pods that a loop added. Changes that ask for no more are " +
+				"still accepted."},
 		},
 		Remains:  "that removed only its settings, and none of the objects in it",
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding { return usageOf(s.Cluster, of.Object) },

@@ -42,7 +42,8 @@ var table = api.Table{
 		{Path: "spec.quota.memory", Type: api.TypeBytes, Since: features.Access,
 			Doc: "The memory that all pods together may have as limits. Each container then needs resources.memory."},
 		{Path: "spec.quota.disk", Type: api.TypeBytes, Since: features.Access,
-			Doc: "The total size of the volumes and their copies. Each volume then needs a size."},
+			Doc: "The total size of the volumes and their copies. Each volume then needs a size. " +
+				"Snapshots and deleted volumes don't count."},
 		{Path: "spec.quota.pods", Type: api.TypeInt, Since: features.Access,
 			Doc: "The number of pods."},
 		{Path: "spec.defaults.cpu", Type: api.TypeCPU, Since: features.Access,
@@ -59,10 +60,17 @@ var table = api.Table{
 	},
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
-		{Path: "spec.quota", Doc: "The most that the namespace's specs may ask for. A change that would exceed it is refused."},
-		{Path: "spec.defaults", Doc: "Limits that are written into a container's spec when it is applied."},
+		{Path: "spec.quota", Doc: "The most that the namespace's specs may ask for. A change that would exceed it is refused. " +
+			"Limits count, not reservations, also while a workload is stopped. A deployment counts its replicas or scale.max " +
+			"without the surge, and an earlier revision's higher limits while its pods run. A job counts the pods that run at once, " +
+			"also between runs. The return from a failed or unfinished rollout may exceed the quota, up to the usage before it."},
+		{Path: "spec.defaults", Doc: "Limits that are written into a container's spec when it is applied. " +
+			"A new default reaches a workload with its next apply, which restarts its containers."},
 		{Path: selector.Field, Doc: "The machines that may have the namespace's pods, volumes and copies. By default, all may. " +
-			"Members that it rules out don't get the namespace's secrets, and don't serve its sites."},
+			"Members that it rules out don't get the namespace's secrets, and don't serve its sites. " +
+			"They erase the secrets once they hear of the rule, but running containers keep their values. Pods and volumes leave a " +
+			"machine that is ruled out as in a drain, and stay while no allowed one fits. The machine deletes its copy of a volume " +
+			"about ten minutes later, but keeps data that was set aside."},
 		{Path: selector.FieldRequire, Doc: "Labels that a machine must have. The label node.hostname is a machine's name."},
 		{Path: selector.FieldRequire + ".*", Key: api.KeyLabel},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the namespace should reach."},

@@ -12,7 +12,9 @@ import (
 
 var linkCarried = rules.Rule[Links]{
 	Kind: "Machine", Code: machine.LinkCarried,
-	Means: "The machine and another can't dial each other, so a third one carries their connections.",
+	Means: "The machine and another can't dial each other, so a third one carries their connections. " +
+		"Both try the direct way every 20 seconds. A connection has one carrier at most. A machine carries up to 2,048, and a pair " +
+		"needs about three.",
 	Judge: func(l Links) (list []finding.Finding) {
 		byCarrier := map[string][]string{}
 		for _, c := range l.Carried {
