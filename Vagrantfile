@@ -9,6 +9,11 @@
 # If the setup of a machine fails, fix the problem and run `vagrant up --provision`.
 # `vagrant destroy m2` and `vagrant up m2` replace a machine. A cluster of two loses its majority by that.
 
+# To test this file without the public box, make a Debian 12 disk with mmdebstrap. It needs the user vagrant with sudo and Vagrant's
+# insecure key, an SSH server, ifupdown with DHCP on eth0, and the packages below. Pack it as a libvirt box, and add it with
+# `vagrant box add --name debian/bookworm64 FILE`. Set the provider's kernel, initrd and cmd_line, with net.ifnames=0, in
+# $VAGRANT_HOME/Vagrantfile.
+
 ENV["VAGRANT_NO_PARALLEL"] = "1" # the first machine creates the cluster, the others join it
 
 module Starling

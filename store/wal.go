@@ -20,6 +20,9 @@ import (
 // process with SIGBUS. It also syncs the directory before the first commit in a new log is
 // acknowledged.
 //
+// Known limit: if another program takes the last free space during a compaction, the process still
+// ends with SIGBUS. Nothing acknowledged is lost.
+//
 // Badger's own sync would include the value log at each commit, which is empty here.
 type walKeeper struct {
 	dir  string

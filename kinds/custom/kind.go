@@ -16,7 +16,8 @@ var kindTable = api.Table{
 	},
 	Doc: "A Kind defines a custom kind: its fields, its rules, and the lifecycle that custom loops carry out for each " +
 		"object. The Kind's name, in lower case letters and digits, names the kind: the Kind database defines `kind: Database`. " +
-		"Its objects have a namespace and work with every command, as those of built-in kinds do.",
+		"Its objects have a namespace and work with every command, as those of built-in kinds do. " +
+		"A change of the Kind is refused if it would make an object invalid, or remove a step that has to be undone.",
 	Fields: kindFields,
 	Groups: kindGroups,
 }
@@ -40,7 +41,7 @@ var kindFields = []api.Field{
 	{Path: "spec.fields.*.unit", Type: api.TypeString,
 		Doc: "The unit of the values, for display."},
 	{Path: "spec.fields.*.default", Type: api.TypeJSON,
-		Doc: "The value if none is given. It is shown, but never stored."},
+		Doc: "The value if none is given. It is never stored, so a new default applies to every object that does not set the field."},
 	{Path: "spec.fields.*.required", Type: api.TypeBool, Default: "false",
 		Doc: "Whether the field must be set. In a map, that applies to each key."},
 	{Path: "spec.fields.*.enum", Type: api.TypeStrings,
@@ -66,7 +67,7 @@ var kindFields = []api.Field{
 	{Path: "spec.steps.*.outputs", Type: api.TypeStrings,
 		Doc: "The fields that the step writes, below status.loops.LOOP."},
 	{Path: "spec.steps.*.claims", Type: api.TypeStrings,
-		Doc: "External resources that only this loop may change."},
+		Doc: claimsDoc},
 	{Path: "spec.steps.*.children", Type: api.TypeString,
 		Doc: "The kind of the child objects that the step creates and owns."},
 	{Path: "spec.steps.*.timeout", Type: api.TypeDuration, Default: `"1m"`,

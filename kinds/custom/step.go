@@ -24,7 +24,9 @@ const (
 var stepTable = api.Table{
 	Name: "Step", Plural: "steps", Defines: api.DefinesStep, Rules: stepRules,
 	Doc: "A Step adds a step of a custom loop to the lifecycle of every object of a kind, without editing these objects. " +
-		"The loop is a program that attaches to the peer of each machine. In the lifecycle its step is called LOOP:NAME.",
+		"The loop is a program that attaches to the peer of each machine. In the lifecycle its step is called LOOP:NAME. " +
+		"A Step is refused if it reads an unknown field, writes another loop's, or closes a cycle. " +
+		"Deleting it deletes its children and, with spec.undo, undoes it for every object.",
 	Fields: []api.Field{
 		{Path: "spec.kind", Type: api.TypeString, Required: true,
 			Doc: "The kind whose lifecycle gets the step."},
@@ -51,7 +53,7 @@ var stepTable = api.Table{
 		{Path: "spec.outputs", Type: api.TypeStrings,
 			Doc: "The fields that the step writes, below status.loops.LOOP."},
 		{Path: "spec.claims", Type: api.TypeStrings,
-			Doc: "External resources that only this loop may change."},
+			Doc: claimsDoc},
 		{Path: "spec.children", Type: api.TypeString,
 			Doc: "The kind of the child objects that the step creates and owns."},
 		{Path: "spec.timeout", Type: api.TypeDuration, Default: `"1m"`,
@@ -138,3 +140,6 @@ func decodeStep(f api.Fields, at string) StepSpec {
 		Where: f.String(at + ".where"), Existing: f.String(at + ".existing"),
 	}
 }
+
+const claimsDoc = "External resources that only this loop may change. With pool:10.0.0.0/24, no other loop can claim that pool or a part " +
+	"of it. If two claims clash, the newer one is not used."
