@@ -51,7 +51,7 @@ apps: ## Run real software from its Compose files, or the tests that match APPS 
 	@$(MAKE) --no-print-directory build
 	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./internal/dev/apps
 
-vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; DEBIAN=13, see docs/testing.md)
+vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; DEBIAN=13, see scripts/vm-test)
 	@scripts/vm-test '$(VM)' $(STAGES)
 
 lint: ## Check format, vet, staticcheck, the project's own rules, and the dashboard's JavaScript

@@ -3,7 +3,7 @@
 #   vagrant ssh m1 -c 'sudo peer machine ls'
 #
 # STARLING_MACHINES says how many (3). Needs Go and make on the host, to build the program.
-# See "Virtual machines" in docs/guide/lab.md.
+# See docs/guide/machines.md#try-it-on-virtual-machines.
 #
 # Without /dev/kvm, QEMU emulates the machines, and each takes minutes to start. The settings for VirtualBox are untested.
 # If the setup of a machine fails, fix the problem and run `vagrant up --provision`.

@@ -133,7 +133,7 @@ type difference struct {
 }
 
 func listedDifferences(t *testing.T) (rows []*difference) {
-	guide, err := os.ReadFile("../docs/guide/compose.md")
+	guide, err := os.ReadFile("../docs/guide/docker.md")
 	check(t, err)
 	_, section, _ := strings.Cut(string(guide), "\n## What differs from Docker\n")
 

@@ -74,7 +74,7 @@ func (l *laptop) plans(t *testing.T, file, change string) {
 
 // gettingStarted runs the commands of that guide, but for those that create a lab or add machines over SSH.
 func gettingStarted(t *testing.T, alice *laptop) {
-	examples := examplesOf(t, "getting-started.md")
+	examples := examplesOf(t, "start.md")
 	greeter, db, website := examples[0], strings.Replace(examples[1], "postgres:17", helloImage, 1), examples[2]
 	file := func(name, text string) string { return writeFile(t, filepath.Join(alice.home, name), []byte(text)) }
 
@@ -108,7 +108,7 @@ func gettingStarted(t *testing.T, alice *laptop) {
 	filesAreCopied(t, alice)
 	siteIsBehindTheFirewall(t, alice)
 	says(t, alice.run(t, "", "why machine/m2").out, "machine/m2")
-	alice.works(t, "", "delete deployment/greeter deployment/web deployment/db site/web")
+	alice.works(t, "", "delete deployment/greeter deployment/web deployment/db site/web site/greeter")
 	alice.works(t, "", "delete -f "+compose)
 }
 
@@ -151,7 +151,7 @@ func usersGuide(t *testing.T, alice, bob *laptop) {
 	second.works(t, "", "get pods", "web")
 	alice.works(t, "", "user remove bob --key "+second.publicKey(), "keys: 1")
 	until(t, "the second key is refused", func() bool { return strings.Contains(second.run(t, "", "get pods").err, "belongs to no user") })
-	bob.plans(t, writeFile(t, filepath.Join(bob.home, "report.yaml"), []byte(examplesOf(t, "users.md")[0])), "job/shop/report: created")
+	bob.plans(t, writeFile(t, filepath.Join(bob.home, "report.yaml"), []byte(examplesOf(t, "security.md")[0])), "job/shop/report: created")
 
 	alice.works(t, "", "user grant bob viewer")
 	bob.works(t, "", "get pod/hidden")

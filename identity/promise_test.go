@@ -13,7 +13,7 @@ import (
 )
 
 // TestStolenKeysChangeNoVerdict compares an honest history with the same history and a thief's records. These differences are
-// allowed, and docs/security.md states each:
+// allowed, and docs/guide/security.md states each:
 //
 //   - A member can remove itself. For all others, that equals its removal by a manager. It chooses the reason, and which of its
 //     entries as a member stay valid, also after a manager has removed it.

@@ -8,5 +8,5 @@
 //
 // A loop has to run on every machine whose objects need it. While it isn't attached, its steps wait, and `peer
 // why` says on which machine. Start with examples/loops/audit, which is a complete program, and
-// docs/guide/custom-step.md, which explains it.
+// docs/guide/extending.md.
 package loop

@@ -15,7 +15,7 @@ import (
 )
 
 // guide is the page that describes the migration.
-const guide = "docs/guide/migrate-preview.md"
+const guide = "CHANGELOG.md#migrate-from-001"
 
 // Config configures a migration. All fields but MachineID and Joining are required.
 type Config struct {

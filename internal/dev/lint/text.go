@@ -21,7 +21,7 @@ func outsidePackageList(p string) bool { return outsideOCI(p) && p != "scripts/v
 
 func anywhere(p string) bool { return !strings.HasPrefix(p, "internal/dev/lint/") }
 func outsideOCI(p string) bool {
-	return anywhere(p) && !strings.HasPrefix(p, "oci/") && p != "docs/guide/registries.md" // which expand short image names
+	return anywhere(p) && !strings.HasPrefix(p, "oci/") // which expands short image names
 }
 func inTests(p string) bool { return anywhere(p) && strings.HasSuffix(p, "_test.go") }
 
@@ -53,7 +53,7 @@ func (t *Tree) CheckText() (problems []string) {
 
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	mention = regexp.MustCompile(`\bdocs/(adr/\d{4}|[\w/-]+\.md(#[\w-]+)?)`)
+	mention = regexp.MustCompile(`\bdocs/adr/\d{4}|\b(docs/[\w/-]+|CHANGELOG)\.md(#[\w-]+)?`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	fenced  = regexp.MustCompile("(?ms)^```.*?^```")
 	unheard = regexp.MustCompile(`[^\p{L}\p{N}\- _]`)

@@ -17,7 +17,7 @@ const referenceHead = `# Codes of findings
 
 <!-- Generated from kinds/ and internal/diagnose/rules/; a test keeps it current. -->
 
-A finding says that something is wrong although the steps are done, or soon will be; see [why](../guide/why.md).
+A finding says that something is wrong although the steps are done, or soon will be; see [Troubleshooting](../guide/troubleshooting.md).
 Codes are for programs and don't change. An object also inherits the findings of the objects that do its work.
 
 An object has at most 20 harms and 20 remarks, and a machine sends at most 256 findings. A question waits 5 seconds for fresh checks.

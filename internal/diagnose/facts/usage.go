@@ -25,7 +25,7 @@ func (u *Usage) historyCheck() observe.Check {
 			return []finding.Finding{{
 				Details: finding.Details{Check: "history"}, Severity: finding.Notice,
 				Sentence: fmt.Sprintf("the history of usage has no room for %d series of workloads, sites and volumes, so charts have gaps", dropped),
-				Remedy:   finding.Advise("Run fewer workloads, or keep their figures in Prometheus; see docs/guide/metrics.md."),
+				Remedy:   finding.Advise("Run fewer workloads, or keep their figures in Prometheus; see docs/guide/monitoring.md."),
 			}}, nil
 		}
 		if err == nil {
