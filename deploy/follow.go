@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,13 +11,14 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
 
-// Follow notes the state before some edits are applied. The returned function takes their result, and prints the steps of the
-// workloads until they run. It fails if one doesn't, if one was changed back, or when Timeout has passed in all; the error then
-// wraps [context.DeadlineExceeded]. Nothing is undone.
+// Follow notes the state before some edits are applied. The returned function takes their result, prints the steps of the
+// workloads until they run, and waits for the other objects. It fails if a workload doesn't run its new revision, or when Timeout
+// has passed in all; the error then wraps [context.DeadlineExceeded]. Nothing is undone.
 func (s Session) Follow(ctx context.Context, edits []*apiv1.Edit) (func(*apiv1.ApplyResponse) error, error) {
 	workloads, err := s.affected(ctx, edits)
 	if err != nil {
@@ -25,24 +27,56 @@ func (s Session) Follow(ctx context.Context, edits []*apiv1.Edit) (func(*apiv1.A
 
 	w := s.watch(ctx, workloads)
 	return func(done *apiv1.ApplyResponse) error {
-		if len(workloads) == 0 {
-			return nil
-		}
 		limited, cancel := context.WithTimeout(ctx, s.Timeout)
 		defer cancel()
 
-		failed, err := w.follow(limited)
-		switch {
-		case err != nil && limited.Err() != nil && ctx.Err() == nil:
-			err = w.overdue(ctx)
-		case failed != "":
-			err = fmt.Errorf("the rollout failed: %s", failed)
+		err := w.awaitAll(limited, done)
+		if err != nil && limited.Err() != nil && ctx.Err() == nil {
+			return w.overdue(ctx)
+		}
+		return err
+	}, nil
+}
+
+func (w *watcher) awaitAll(ctx context.Context, done *apiv1.ApplyResponse) error {
+	if len(w.workloads) > 0 {
+		failed, err := w.follow(ctx)
+		if failed != "" {
+			return fmt.Errorf("the rollout failed: %s", failed)
 		}
 		if err != nil {
 			return err
 		}
-		return s.checkCurrent(ctx, done)
-	}, nil
+	}
+
+	for _, o := range done.GetOutcomes() {
+		w.workloads = []*apiv1.Key{o.GetKey()} // a timeout explains this one
+		if err := w.awaitOutcome(ctx, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitOutcome waits until an object without pods has converged. For a workload, which has, it checks the revision.
+func (w *watcher) awaitOutcome(ctx context.Context, o *apiv1.Outcome) error {
+	for {
+		now, err := w.state(ctx, o.GetKey())
+		if now == nil { // also if the change has deleted it
+			return err
+		}
+		if hasPods(now.GetObject().GetFields()) {
+			return w.checkRevision(now.GetObject(), o.GetRev())
+		}
+		if ok, err := client.Holds(now, "converged"); ok || err != nil {
+			return err
+		}
+
+		w.report(revision(now), describe(now), "")
+		if !wake.After(ctx, poll) {
+			return ctx.Err()
+		}
+	}
 }
 
 // affected returns the workloads that edits start or change, including those that use an edited config or secret.
@@ -90,7 +124,7 @@ func (e timeoutError) Error() string { return string(e) }
 
 func (timeoutError) Unwrap() error { return context.DeadlineExceeded }
 
-// overdue explains the first workload that is not converged. It returns nil if all are.
+// overdue explains the first workload that is not converged.
 func (w *watcher) overdue(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -106,20 +140,27 @@ func (w *watcher) overdue(ctx context.Context) error {
 			return timeoutError(strings.TrimSpace(late + "\n" + why.GetSentence() + "\n" + why.GetFix()))
 		}
 	}
-	return nil
+	return timeoutError(late + ": the pods must stay ready for " + api.FormatDuration(steady))
 }
 
-// checkCurrent fails if a workload no longer has the revision that a change set gave it.
-func (s Session) checkCurrent(ctx context.Context, done *apiv1.ApplyResponse) error {
-	for _, o := range done.GetOutcomes() {
-		now, err := s.state(ctx, o.GetKey())
-		if err != nil {
-			return err
-		}
-		if hasPods(now.GetObject().GetFields()) && now.GetObject().GetRev() != o.GetRev() {
-			return fmt.Errorf("%s was rolled back or changed again, and has revision %s instead of %s; see `peer history %[1]s`",
-				client.KeyOf(o.GetKey()), now.GetObject().GetRev(), o.GetRev())
-		}
+// checkRevision fails if a workload no longer has the revision that a change set gave it, or if `peer roll` keeps all pods from it.
+func (s Session) checkRevision(o *apiv1.Object, rev string) error {
+	key, fields, status := client.KeyOf(o.GetKey()), api.Fields(o.GetFields()), api.Fields(o.GetStatus())
+	if o.GetRev() != rev {
+		return fmt.Errorf("%s was rolled back or changed again, and has revision %s instead of %s; see `peer history %[1]s`",
+			key, o.GetRev(), rev)
 	}
+
+	isHeld := fields.Bool("lifecycle.paused") || (fields.Has("lifecycle.percent") && fields.Int("lifecycle.percent") < 100)
+	updated, replicas := status.Int("status.updated"), status.Int("status.replicas")
+	if !isHeld || updated >= replicas || fields.String("lifecycle.target") == api.TargetStopped {
+		return nil
+	}
+
+	held := fmt.Sprintf("%s: %d of %d pods run the new revision; continue with `peer roll %[1]s 100%%`", key, updated, replicas)
+	if updated == 0 {
+		return errors.New(held)
+	}
+	s.Say("%s", held)
 	return nil
 }

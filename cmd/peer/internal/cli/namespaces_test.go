@@ -143,3 +143,13 @@ func TestAProjectIsAName(t *testing.T) {
 	f.run(t, "switch", "shop", "deleted").wantErr(t, exit.Error, "can only be stopped and started")
 	f.run(t, "delete", "shop").wantErr(t, exit.Error, "shop is a project")
 }
+
+func TestDependenciesMoveWithTheirSpec(t *testing.T) {
+	var got *apiv1.ApplyRequest
+	const spec = `{kind: Pod, name: a, spec: {dependsOn: [job/migrate, pod/default/db, machine/m1], containers: {app: {image: a}}}}`
+	having(taker(&got), "", "").inContext(t, t.TempDir(), spec, "apply -f - -n blog").wantOut(t)
+
+	if names := got.GetEdits()[0].GetFields()["spec.dependsOn"]; names != `["job/blog/migrate","pod/default/db","machine/m1"]` {
+		t.Errorf("it depends on %s", names)
+	}
+}

@@ -183,7 +183,7 @@ func parseFiles(ctx context.Context, keys *command.Resolver, files []rawFile) (s
 		}
 
 		for _, p := range parsed {
-			if p.Key, err = place(keys, p); err != nil {
+			if p.Key, err = place(keys, kinds, p); err != nil {
 				return nil, fmt.Errorf("%s: %w", f.shown, err)
 			}
 			if other, twice := definedIn[p.Key]; twice {

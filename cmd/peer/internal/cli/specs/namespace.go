@@ -2,17 +2,40 @@ package specs
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/cmd/peer/internal/command"
 )
 
 // place returns the key of a spec. One that names no namespace gets that of -n, or of the context or token.
-func place(keys *command.Resolver, spec api.Spec) (api.Key, error) {
+func place(keys *command.Resolver, kinds *api.Catalog, spec api.Spec) (api.Key, error) {
 	if spec.OmitsNamespace() {
 		spec.Key.Namespace = keys.NamespaceOfNames()
+		moveDependencies(kinds, spec)
 	}
 	return spec.Key, keys.CheckGiven(spec.Key)
+}
+
+// moveDependencies adds a spec's namespace to the dependencies that name none. They would stay behind in the namespace default.
+func moveDependencies(kinds *api.Catalog, spec api.Spec) {
+	if spec.Key.Namespace == api.DefaultNamespace || kinds.Table(spec.Key.Kind).Custom {
+		return
+	}
+
+	for _, path := range []string{"spec.dependsOn", "spec.bindsTo", "spec.whenStarted"} {
+		names := slices.Clone(spec.Fields.Strings(path))
+		for i, name := range names {
+			if key, err := kinds.ParseKey(name); err == nil && key.Namespace != "" && strings.Count(name, "/") == 1 {
+				key.Namespace = spec.Key.Namespace
+				names[i] = key.String()
+			}
+		}
+		if len(names) > 0 {
+			spec.Fields[path] = api.List(names...)
+		}
+	}
 }
 
 // nameProject lets -n name the Compose project, if there is one. The default of a context or token does not: the projects of
@@ -29,5 +52,5 @@ func (s *sources) nameProject(given string) error {
 }
 
 // namespaceHelp explains where the objects of files go.
-const namespaceHelp = "A spec without a namespace goes to that of -n, or else of the context or token. " +
-	"A Compose project keeps its\nown name, unless -n or --project gives another."
+const namespaceHelp = "A spec without a namespace goes to that of -n, or else of the context or token, and so do the short names in its\n" +
+	"dependsOn and bindsTo. A Compose project keeps its own name, unless -n or --project gives another."

@@ -13,8 +13,9 @@ import (
 	"starling.dev/starling/deploy"
 )
 
-const waitHelp = "With --wait, follow the rollout of the files' workloads, and of those that use their configs and secrets. If it fails\n" +
-	"or is rolled back, print the cause and exit with code 1; after --timeout, with code 124. Unlike `peer deploy`, undo nothing."
+const waitHelp = `With --wait, return when the objects have converged, and the pods have been ready for three seconds. That includes pods
+that use the files' configs and secrets. If a rollout fails, is rolled back or is paused before its first pod, exit with
+code 1; after --timeout, with code 124. Nothing is undone. A deployment can still roll back in the minute that follows.`
 
 // waiting holds the flags of `peer apply --wait`.
 type waiting struct {
