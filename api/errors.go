@@ -124,20 +124,27 @@ var codes = []Code{
 		"Choose another port in spec.containers.*.hostPorts, or in `ports` of a Compose file."},
 	{Conflict, "Two people changed the same field at the same time.", "Compare the values with `peer status`, and set the field again."},
 	{ContainerExited, "A container exited.", "Read its last lines with `peer logs --previous`."},
-	{DataDirCopied, "The data directory was copied from another machine, so that two peers would use the same key.", "Start with an empty data directory and join again."},
+	{DataDirCopied, "The data directory was copied from another machine, so that two peers would use the same key. For an hour, " +
+		"`peer doctor` on the other machines names both addresses.",
+		"Start with an empty data directory and join again."},
 	{DataDirInUse, "Another peer is running on the data directory.", "Stop that peer, or give this one another data directory."},
 	{DataDirNewer, "A newer version of the program wrote the data directory.", "Run that version or a later one."},
 	{DataDirOlder, "An older version of the program wrote the data directory, and it has to be migrated.",
 		"Run `peer up`, which migrates it or names the steps. Don't purge it: that erases its volumes."},
-	{DiskFailed, "A disk of the machine returns errors or does not answer.",
+	{DiskFailed, "A disk of the machine returns errors or does not answer. The machine withdraws within a second of an error. If " +
+		"writes hang, it does so after nine seconds if it runs pods with onLoss: failover, and otherwise after two minutes.",
 		"Try again, since heavy load can cause this, or send your commands to another machine. " +
 			"If it lasts, check the disk with `dmesg`, then reboot or replace the machine."},
-	{DiskFull, "A disk of the machine is full or nearly full.", "Free some space. The peer then resumes writing."},
+	{DiskFull, "A disk of the machine is full or nearly full. A machine that has withdrawn can't move volumes. With the system's " +
+		"containerd, `peer exec` needs space in /tmp, unless containerd was restarted after `peer install`.",
+		"Free some space. The peer then resumes writing."},
 	{EntriesSpent, "A loop wrote too many log entries for an object, and is being slowed down.", "Find out with `peer analyze --churn` and `peer events` why its result keeps changing, and correct the spec or the loop."},
 	{FeedbackSpent, "Downstream steps keep invalidating a step, so that each new run is delayed longer.", "Find out with `peer events` how the steps affect each other, and resolve it with an edit."},
 	{Forbidden, "The user lacks a role.", "Ask one of the admins that the message names. `peer can` checks a right beforehand."},
 	{HostTaken, "Another site names the same host, and gets its requests. Of two sites, it is the one whose namespace and name sort first.", "Remove the host from one of the sites."},
-	{ImageNotFound, "The image is neither on the machine nor in its registry.", "Check the reference, or load the image with `peer image load`."},
+	{ImageNotFound, "The image is neither on the machine nor in its registry. Some registries give the same answer for a private " +
+		"image that you may not pull.",
+		"Check the reference, or load the image with `peer image load`."},
 	{ImagePlatform, "The image was not built for the machine's architecture.", "Build it for that architecture, or set spec.require to a label that only suitable machines have."},
 	{Internal, "An internal error occurred. This is a bug in Starling.", "Report it with the message and the peer's log."},
 	{Invalid, "A name, an address or a message is invalid.", "Correct the error that the message describes. Nothing was changed."},
@@ -174,11 +181,13 @@ var codes = []Code{
 	{PortInUse, "Another program on the machine already listens on a host port of the pod.", "Stop that program, or choose another port in spec.containers.*.hostPorts. The pod then starts automatically."},
 	{QuotaExceeded, "The change would take its namespace beyond a quota, or lacks a limit that the quota needs.",
 		"Set the missing limit, or make room: delete or reduce something, or have an admin of the cluster raise the quota."},
-	{RateLimited, "A registry or a certificate authority refuses requests for a while, because it got too many.",
+	{RateLimited, "A registry or a certificate authority refuses requests for a while, because it got too many. A registry's " +
+		"Retry-After is obeyed for up to 48 hours.",
 		"Wait: the step is retried when the server allows it. For images, a login or a mirror takes effect at once."},
 	{ReadinessFailed, "A container is running, but its readiness probe fails.", "Read the container's output with `peer logs`, and try the probe's port with `peer forward`."},
 	{Refused, "The machine does not have enough free capacity for the pod that was placed on it.", "Nothing: the pod is placed on another machine. If no machine fits, free some capacity."},
-	{RegistryUnreachable, "The registry of the image does not answer.",
+	{RegistryUnreachable, "The registry of the image does not answer. A pull resumes after 30 seconds without data. A failed one is " +
+		"retried after a pause that doubles from a second to ten minutes.",
 		"Check the registry and the machine's network, set a proxy or mirror in config/registries, or load the image with `peer image load`."},
 	{RegistryUntrusted, "The registry of the image speaks plain HTTP, or its certificate is not trusted.",
 		"Add the file that the message names to config/registries, or correct the registry's certificate."},

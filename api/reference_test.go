@@ -1,6 +1,7 @@
 package api
 
 import (
+	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,9 +24,14 @@ func (c *Catalog) Reference(example func(kind string) string) map[string]string 
 		f := &metaFields[i]
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", f.Path, requiredText(f), f.Doc)
 	}
-	pages["kinds.md"] = b.String()
+	pages["kinds.md"] = b.String() + "\n" + referenceFiles
 	return pages
 }
+
+// referenceFiles is the last section of kinds.md.
+//
+//go:embed testdata/files.txt
+var referenceFiles string
 
 const referenceHead = `# Kinds and their fields
 

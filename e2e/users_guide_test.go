@@ -75,14 +75,14 @@ func (l *laptop) plans(t *testing.T, file, change string) {
 // gettingStarted runs the commands of that guide, but for those that create a lab or add machines over SSH.
 func gettingStarted(t *testing.T, alice *laptop) {
 	examples := examplesOf(t, "start.md")
-	greeter, db, website := examples[0], strings.Replace(examples[1], "postgres:17", helloImage, 1), examples[2]
+	greeter, website, notes := examples[0], examples[1], examplesOf(t, "volumes.md")[0]
 	file := func(name, text string) string { return writeFile(t, filepath.Join(alice.home, name), []byte(text)) }
 
 	archive := alice.c.archive(helloImage)
 	alice.works(t, string(readFile(t, archive)), "image load -f -", helloImage)
 	alice.works(t, "", "image load -f "+archive, helloImage)
 	alice.works(t, "", "apply -f "+file("greeter.yaml", greeter), "deployment/greeter created")
-	alice.works(t, "", "apply -f "+file("db.yaml", db), "deployment/db created")
+	alice.works(t, "", "apply -f "+file("notes.yaml", notes), "deployment/notes created")
 	alice.works(t, "", "apply -f "+file("website.yaml", website), "site/web created")
 	compose := file("cafe/compose.yaml", "services: {till: {image: '"+helloImage+"', restart: always}}")
 	alice.plans(t, compose, "deployment/cafe/till: created")
@@ -104,11 +104,11 @@ func gettingStarted(t *testing.T, alice *laptop) {
 	alice.works(t, "", "history greeter", "user:alice")
 	alice.works(t, "", "rollback greeter", "deployment/greeter")
 
-	alice.works(t, "", "wait deployment/web deployment/db")
+	alice.works(t, "", "wait deployment/web deployment/notes")
 	filesAreCopied(t, alice)
 	siteIsBehindTheFirewall(t, alice)
 	says(t, alice.run(t, "", "why machine/m2").out, "machine/m2")
-	alice.works(t, "", "delete deployment/greeter deployment/web deployment/db site/web site/greeter")
+	alice.works(t, "", "delete deployment/greeter deployment/web deployment/notes site/web site/greeter")
 	alice.works(t, "", "delete -f "+compose)
 }
 
@@ -121,7 +121,7 @@ func dashboardAnswers(t *testing.T, l *laptop) {
 }
 
 func filesAreCopied(t *testing.T, l *laptop) {
-	const inVolume = "deployment/db:/var/lib/postgresql/data/note"
+	const inVolume = "deployment/notes:/data/note"
 	sent, back := writeFile(t, filepath.Join(l.home, "note"), []byte("kept")), filepath.Join(l.home, "back")
 	l.works(t, "", "cp "+sent+" "+inVolume)
 	l.works(t, "", "cp "+inVolume+" "+back)

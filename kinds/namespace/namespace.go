@@ -67,10 +67,11 @@ var table = api.Table{
 		{Path: "spec.defaults", Doc: "Limits that are written into a container's spec when it is applied. " +
 			"A new default reaches a workload with its next apply, which restarts its containers."},
 		{Path: selector.Field, Doc: "The machines that may have the namespace's pods, volumes and copies. By default, all may. " +
-			"Members that it rules out don't get the namespace's secrets, and don't serve its sites. " +
-			"They erase the secrets once they hear of the rule, but running containers keep their values. Pods and volumes leave a " +
-			"machine that is ruled out as in a drain, and stay while no allowed one fits. The machine deletes its copy of a volume " +
-			"about ten minutes later, but keeps data that was set aside."},
+			"Members that it rules out don't get the namespace's secrets, and don't serve its sites. They erase the secrets once " +
+			"they hear of the rule, but running containers keep their values. Pods and volumes leave a machine that is ruled out as " +
+			"in a drain, and stay while no allowed one fits. The machine deletes its copy of a volume about ten minutes later, but " +
+			"keeps data that was set aside. A manager that reaches no other manager hands out secrets by the last rule that it " +
+			"knows."},
 		{Path: selector.FieldRequire, Doc: "Labels that a machine must have. The label node.hostname is a machine's name."},
 		{Path: selector.FieldRequire + ".*", Key: api.KeyLabel},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the namespace should reach."},

@@ -23,8 +23,10 @@ const (
 var accessFields = []api.Field{
 	{Path: FieldAccess, Type: api.TypeString, Since: features.Access,
 		Enum: []string{AccessViewer, AccessOperator, AccessClusterViewer, AccessClusterAdmin},
-		Doc: "Gives the containers a socket at " + host.APIDir + "/peer.sock, through which they call the cluster with this role. " +
-			"viewer and operator are limited to the pod's namespace. Without it, they have no access."},
+		Doc: "Gives the containers a socket at " + host.APIDir + "/peer.sock, through which they call the cluster with this role. viewer " +
+			"and operator are limited to the pod's namespace. Without it, they have no access. A change restarts the containers, " +
+			"and a lower role applies at once, also to old pods. Pods with operator or cluster-admin run only on managers. A pod " +
+			"can have 256 connections, and appears in the history as user:pod/NAMESPACE/NAME."},
 }
 
 // CommonAccess returns the strongest value of [FieldAccess] that two values both include, or "" if there is none.

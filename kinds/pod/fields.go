@@ -35,7 +35,8 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.ports.*", Type: api.TypePort,
 		Doc: "A port that the container listens on. Clients connect to it at the pod's address, without any mapping."},
 	{Path: "spec.containers.*.hostPorts.*", Type: api.TypePort,
-		Doc: "A port of the machine that is forwarded to the container's port of this name, for TCP and UDP, at all addresses of the machine. Only one pod on a machine can have it."},
+		Doc: "A port of the machine that is forwarded to the container's port of this name, for TCP and UDP, at all addresses of " +
+			"the machine. Only one pod on a machine can have it. At localhost, only TCP works."},
 	{Path: "spec.containers.*.resources.cpu", Type: api.TypeCPU,
 		Doc: "The container's limit in cores, which is also reserved unless reserve.cpu is lower. " +
 			"By default, it has no reservation and no limit."},
@@ -130,20 +131,26 @@ var podFields = []api.Field{
 	{Path: "spec.network.ipv4", Type: api.TypeString, Default: `"masquerade"`, Enum: []string{host.IPv4Masquerade, host.IPv4CLAT, host.IPv4None},
 		Doc: "How the pod reaches the IPv4 internet. With masquerade, it has a private IPv4 address. With clat, it has IPv6 only, and IPv4 is translated. In both cases its connections leave from its machine's address. With none, it has no IPv4."},
 	{Path: "spec.network.ipv4Names", Type: api.TypeBool, Computed: "false",
-		Doc: "Whether the names of services and deployments also have IPv4 addresses in this pod, for clients without IPv6. A relay carries their TCP and UDP. It doesn't work with runsc or kata."},
+		Doc: "Whether the names of services and deployments also have IPv4 addresses in this pod, for clients without IPv6. A relay " +
+			"carries their TCP and UDP. It doesn't work with runsc or kata. The relay accepts a connection before it has reached " +
+			"the service, so a port check finds every port open. Names of single pods have no such address."},
 	{Path: FieldAlias, Type: api.TypeBool, Computed: "false", Since: features.Docker,
-		Doc: "Whether the pod has an IPv4 alias: an address of its own that means the same in all pods with an alias. " +
-			"It finds them, and their services, under such addresses."},
+		Doc: "Whether the pod has an IPv4 alias: an address of its own that means the same in all pods with an alias. It finds " +
+			"them, and their services, under such addresses. Its gateway is 192.0.0.7. Routes that a container changes stay until " +
+			"the pod stops or moves."},
 	{Path: "spec.network.nameservers", Type: api.TypeStrings, Computed: "those of the machine",
 		Doc: "The addresses of the name servers that the machine asks for this pod about names outside of the cluster. " +
 			"Their answers are not cached. If they are pods, or this pod has an alias, the queries leave from its own network, " +
 			"except those to loopback and link-local addresses."},
 	{Path: "spec.network.publish", Type: api.TypeBool, Computed: "false",
-		Doc: "Whether all other machines forward the pod's host ports to it while it is ready, unless they use these ports themselves."},
+		Doc: "Whether all other machines forward the pod's host ports to it while it is ready, unless they use these ports " +
+			"themselves. For IPv4 clients, they do so only while their peers run."},
 	{Path: FieldPortRanges, Type: api.TypeStrings, Since: features.Docker,
 		Doc: "Ranges of host ports: 10000-20000, or 30000-30999:10000-10999 with the pod's ports last. They don't answer at localhost."},
 	{Path: "spec.network.interfaces.*.attach", Type: api.TypeString, Required: true,
-		Doc: "A link of the pod's machine. If it is a bridge, the pod becomes a port of it. On any other link the pod gets a macvlan interface, which reaches everything there except its own machine."},
+		Doc: "A link of the pod's machine. If it is a bridge, the pod becomes a port of it. On any other link the pod gets a " +
+			"macvlan interface, which reaches everything there except its own machine. The scheduler ignores links, so that a short " +
+			"outage moves no pods; require a label of the connected machines."},
 	{Path: "spec.network.interfaces.*.addresses", Type: api.TypeStrings,
 		Doc: "The pod's addresses on the interface, with their prefix lengths: [192.0.2.7/24, \"2001:db8::7/64\"]. Starling does not check whether they are free."},
 	{Path: "spec.network.interfaces.*.mtu", Type: api.TypeInt, Unit: "bytes", Computed: "that of the machine's link",

@@ -32,7 +32,8 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.anySyscall", Type: api.TypeBool, Computed: "false",
 		Doc: "Turns off the filter of system calls (seccomp)."},
 	{Path: "spec.containers.*.security.privileged", Type: api.TypeBool, Computed: "false",
-		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the cluster."},
+		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the " +
+			"cluster. It has no AppArmor profile. Nor has one that adds SYS_ADMIN or ALL, or has host: [pid]."},
 	{Path: "spec.containers.*.security.noNetwork", Type: api.TypeBool, Computed: "false", Since: features.Docker,
 		Doc: "Gives the container only a loopback interface of its own, instead of the pod's network."},
 	{Path: "spec.containers.*.reaper", Type: api.TypeBool, Computed: "false",
@@ -49,9 +50,10 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.ulimits.*", Type: api.TypeString,
 		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit. The default of nofile is 1024:524288."},
 	{Path: "spec.host", Type: api.TypeStrings,
-		Doc: "The namespaces shared with the machine: network, pid, or both. " +
-			"With network, the containers use the machine's addresses and name servers, and no Allow limits them. " +
-			"The pod's own address leads to the first 256 ports on which they listen, except on the loopback."},
+		Doc: "The namespaces shared with the machine: network, pid, or both. With network, the containers use the machine's " +
+			"addresses and name servers, and no Allow limits them. The pod's own address leads to the first 256 ports on which they " +
+			"listen, except on the loopback. These connections pass the machine's input firewall, and end when the peer restarts. A " +
+			"Service for such ports takes the role privileged."},
 	{Path: "spec.sysctls.*", Type: api.TypeString,
 		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",

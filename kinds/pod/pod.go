@@ -101,7 +101,8 @@ var podGroups = []api.Group{
 		"running pod stays if a label is removed."},
 	{Path: "spec.require.*", Key: api.KeyLabel},
 	{Path: "spec.stop", Doc: "How the pod's containers are stopped."},
-	{Path: "spec.network", Doc: "The pod's network settings. A pod always has one IPv6 address."},
+	{Path: "spec.network", Doc: "The pod's network settings. A pod always has one IPv6 address. For a server that listens only on " +
+		"0.0.0.0, a relay carries up to 4,096 TCP connections and 512 UDP clients of IPv6, but no fragments."},
 	{Path: "spec.network.interfaces", Doc: "Additional interfaces, by name, in networks that the pod's machine is attached to. They are outside the cluster's network: Allows, Services and names don't apply to them."},
 	{Path: "spec.network.interfaces.*", Key: api.KeyName, Doc: "One interface, with a MAC address that the pod keeps. eth0 always exists and belongs to the cluster's network."},
 	{Path: "spec.network.routes", Doc: "Additional routes through these interfaces, by name. The prefixes of their addresses need none."},

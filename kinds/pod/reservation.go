@@ -19,7 +19,8 @@ var reservationFields = []api.Field{
 
 var reservationGroups = []api.Group{
 	{Path: "spec.containers.*.resources.reserve",
-		Doc: "Reservations below the limits, so that more pods fit on a machine. A namespace's quota still counts the limits."},
+		Doc: "Reservations below the limits, so that more pods fit on a machine. A namespace's quota still counts the limits. A " +
+			"reservation needs a limit."},
 }
 
 // reservationRules checks the resources at a path.

@@ -37,7 +37,9 @@ const (
 var shareFields = []api.Field{
 	{Path: "spec.containers.*.mounts.*.share", Type: api.TypeString, Since: features.Data,
 		Doc: "A directory of a file server, instead of a volume: nfs://HOST/PATH or smb://HOST/SHARE. The pod's machine mounts it. " +
-			"It ties the pod to no machine, and is never copied, backed up, rolled back or deleted."},
+			"It ties the pod to no machine, and is never copied, backed up, rolled back or deleted. NFS uses the newest version 4; " +
+			"with the option nolock it also tries version 3, and locks hold only within a pod. If the server is down, a stopping " +
+			"pod gets 25s beyond stop.grace, at most 85s in all, and 15s at a reboot."},
 	{Path: "spec.containers.*.mounts.*.credentials", Type: api.TypeString, Since: features.Data,
 		Doc: "A secret of the same namespace with the values username and password, for an SMB share. Without it, the pod is a guest."},
 	{Path: fieldShares + ".*.*", Type: api.TypeString, Owner: StepShares, Doc: "Identifies the share of a container's mount."},

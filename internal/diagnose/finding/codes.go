@@ -34,8 +34,9 @@ func General() []Doc {
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
-		{LogLinesLost, "In the last hour, a receiver of config/log-shipping rejected lines, or a log was deleted before it was sent. " +
-			"Over syslog, lines count as delivered once their connection has lasted 4 seconds."},
+		{LogLinesLost, "In the last hour, a receiver of config/log-shipping rejected lines, or a log was deleted before it was " +
+			"sent. Over syslog, lines count as delivered once their connection has lasted 4 seconds. Over UDP, a machine sends at " +
+			"most about 6,000 lines a second."},
 		{LogShippingFailed, "A machine can't send logs to a receiver of config/log-shipping. It keeps trying, and the lines wait. " +
 			"A member that the namespace default rules out lacks the secret log-shipping, and sends no OTLP while that has a value."},
 		{MachineCheck, "A check of `peer doctor` has failed. The figure `check` names it: firewall, forwarding, disk, clone and others."},

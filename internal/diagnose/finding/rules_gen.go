@@ -26,7 +26,7 @@ var ruleDocs = []ruleDoc{
 	{"Volume", Doc{"CopyStale", "The last complete update of a copy began more than twice spec.every and 30 seconds ago. An update without changes counts. " + "A first or replacement copy may take an hour, and a second for each MiB."}},
 	{"Machine", Doc{"TokenEnding", "A token that was used in the last 35 days ends within a quarter of its life, at most 7 days, or has ended that recently. " + "It is a notice if the token was made for a day or less."}},
 	{"Pod", Doc{"CPUBound", "A pod of a machine's busiest workload takes two thirds of a core or more. Only `why` shows that."}},
-	{"Machine", Doc{"LinkCarried", "The machine and another can't dial each other, so a third one carries their connections."}},
+	{"Machine", Doc{"LinkCarried", "The machine and another can't dial each other, so a third one carries their connections. " + "Both try the direct way every 20 seconds. A connection has one carrier at most. A machine carries up to 2,048, and a pair " + "needs about three."}},
 	{"Machine", Doc{"LinkOneWay", "The machine can't dial another, which calls back instead."}},
 	{"Machine", Doc{"LinkWithoutTunnel", "Another machine is behind a NAT and has no tunnel to this one, so their pods can't reach each other."}},
 	{"Machine", Doc{"LinkWithoutUDP", "The machine's probes don't arrive at another by UDP, so they use the connection."}},

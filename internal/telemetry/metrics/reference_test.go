@@ -16,6 +16,9 @@ const referenceHead = `# Metrics
 <!-- Generated from internal/telemetry/metrics/declared.go; a test keeps it current. -->
 
 Names never change. [Monitoring](../guide/monitoring.md) shows how to scrape them.
+
+The cluster's metrics are on the port of one machine: the first reachable manager, by name, whose port is open. Each side of a
+partition has one. A problem that begins by the passing of time alone shows up to a minute late.
 `
 
 func referenceTable(title string, families []Family) string {

@@ -9,6 +9,7 @@
 //   - starts the program again if the keeper dies, which passes the job to a new keeper.
 //
 // So there is no stored state, and the peer takes no part. The keeper ends with its last job (serve.go).
+// Nothing replaces a killed placeholder: when the keeper ends too, the container gets SIGPIPE at its next line.
 //
 // Starting the whole program only to delegate a job is expensive. While a keeper runs, a launcher of 2 kB in C does that
 // instead (launcher.go, folder c). `make generate` compiles it.

@@ -26,7 +26,13 @@ no leader. Any manager accepts any command. A member runs pods, but can't change
   peer logs NAME    read the output of an app
 
 A NAME is an app (web), a project (shop), or an app of a project (shop/web, or web -n shop). A project is a
-namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME.`
+namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME.
+
+Each peer answers from its own copy of the cluster, and names the machines that it can't reach on standard error.
+Tables fit a terminal; pipes and -o wide get whole values. TERM=dumb turns off colours and progress lines.
+
+Words of other tools work where they mean the same, such as ps, describe, diff, inspect, rm, scale, port-forward,
+stats, images, node, drain, compose up and rollout status. So does KIND NAME in two words.`
 
 func rootCommand(c *command.Parts) *cobra.Command {
 	root := &cobra.Command{

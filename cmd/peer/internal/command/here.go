@@ -14,16 +14,19 @@ const LabEnv = "PEER_LAB"
 // machine, or if they run on a lab's machine. Such a machine is only a network namespace: its disk, containers
 // and services belong to this computer.
 func Here(cmd *cobra.Command) *cobra.Command {
+	inLab := "remove a machine with `peer lab kill N` and `peer machine remove NAME`"
+	if cmd.Name() == "restore" {
+		inLab = "see docs/guide/upgrade.md#rehearse-a-restore-in-a-lab"
+	}
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		for _, flag := range []string{"lab", "socket", "on"} {
 			if cmd.Flags().Changed(flag) {
-				return fmt.Errorf("--%s: peer %s acts on the machine that it runs on; run it there. In a lab, "+
-					"remove a machine with `peer lab kill N` and `peer machine remove NAME`", flag, cmd.Name())
+				return fmt.Errorf("--%s: peer %s acts on the machine that it runs on; run it there. In a lab, %s", flag, cmd.Name(), inLab)
 			}
 		}
 		if at := os.Getenv(LabEnv); at != "" && !cmd.Flags().Changed("data") {
-			return fmt.Errorf("peer %s acts on this whole computer, but machine %s is only a network namespace on it; "+
-				"remove it with `peer lab kill N` and `peer machine remove NAME`", cmd.Name(), at)
+			return fmt.Errorf("peer %s acts on this whole computer, but machine %s is only a network namespace on it; %s", cmd.Name(), at, inLab)
 		}
 		return nil
 	}

@@ -26,8 +26,8 @@ const (
 const exitCodesHelp = `The exit codes of all commands:
 
     0   success; for plan: nothing would change
-    1   an error; the message is on the standard error output
-    2   plan: something would change
+    1   an error; the message is on the standard error output. doctor: it found a problem
+    2   plan: something would change; with --lose, something would not come back
     3   status, why: progressing
     4   status, why: blocked until something changes
     5   status, why: failed; it is being retried
@@ -38,8 +38,10 @@ const exitCodesHelp = `The exit codes of all commands:
   127   exec: the command was not found
   130   the command was interrupted
 
-For status and why, 0 means converged. For several objects, status returns the code of the worst one. exec returns
-the exit code of its command.`
+For status and why, 0 means converged. For several objects, they return the code of the worst one. exec and lab exec
+return the exit code of their command. A command that can't write all of its output exits with 1.
+
+Ctrl-C ends a command once it has cleaned up, and a second one at once.`
 
 // CodesTopic returns `peer help exit-codes`.
 func CodesTopic() *cobra.Command {

@@ -53,6 +53,12 @@ func BackupCommand(c *command.Parts) *cobra.Command {
 	return cmd
 }
 
+const restoreHelp = "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
+	"Keep the old machines off, or their pods run twice. If one of them still works, you need no backup: add new\n" +
+	"machines to it. Pods with volumes wait for `peer volume restore` or `peer volume recover`.\n\n" +
+	"A new manager with an old machine's name gets its labels and settings. Volumes are backed up to the same repositories\n" +
+	"with a tag of their own, so `peer volume restore` in the original cluster asks which backup you mean."
+
 // RestoreCommand returns `peer restore`.
 func RestoreCommand(c *command.Parts) *cobra.Command {
 	in := remote.Installer{Say: c.Term.Say}
@@ -62,8 +68,7 @@ func RestoreCommand(c *command.Parts) *cobra.Command {
 	var restoreHere command.RestoreFunc
 	cmd := &cobra.Command{
 		Use: "restore FILE [USER@HOST... [-- FLAGS OF up]]", Short: "Restore a cluster from a backup, on new machines",
-		Long: "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
-			"Keep the old machines off, or their pods run twice. If one of them still works, you need no backup: add new\nmachines to it. Pods with volumes wait for `peer volume restore` or `peer volume recover`.",
+		Long:    restoreHelp,
 		Example: "  peer restore shop.backup root@m1 root@m2 root@m3 --identity ~/.ssh/id_ed25519",
 		Args:    fileArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -95,7 +100,7 @@ func RestoreCommand(c *command.Parts) *cobra.Command {
 			made, err := restoreHere(in.Backup)
 			if err == nil {
 				c.Term.Print("restored the cluster as of " + made.UTC().Format(time.RFC3339) + "\n")
-				c.Term.Say("This machine is its only member. Start the peer with `peer install`, and add new machines. " +
+				c.Term.Say("The cluster has only this machine. Start the peer with `peer install`, and add new machines. " +
 					"Keep the old ones off, or their pods run twice.")
 			}
 			return err

@@ -12,13 +12,18 @@ import (
 	"starling.dev/starling/remote"
 )
 
+const contextHelp = "A context is a name for some machines of a cluster. Commands go to the first one that answers.\n" +
+	"`peer login` adds a context for a user, and `peer context add` one that works as root over SSH.\n" +
+	"They use the current context, unless --on or $" + command.OnEnv + " names another. The context `local` is this machine.\n\n" +
+	"Contexts are kept in ~/.config/starling/contexts.json. Each command over SSH logs in once; ControlMaster and\n" +
+	"ControlPersist save that time.\n\n" +
+	"up, join, install, leave, lab and sim always act on this computer. They and `peer forward registry` exist only on Linux."
+
 // ContextCommand returns `peer context`.
 func ContextCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "context", Short: "Keep names for the clusters that you use",
-		Long: "A context is a name for some machines of a cluster. Commands go to the first one that answers.\n" +
-			"`peer login` adds a context for a user, and `peer context add` one that works as root over SSH.\n" +
-			"They use the current context, unless --on or $" + command.OnEnv + " names another. The context `local` is this machine.",
+		Long: contextHelp,
 	})
 	add := contextCommand(c, "add NAME USER@HOST...", 2,
 		func(ctx context.Context, all *remote.Contexts, args []string) error {
@@ -48,7 +53,8 @@ func ContextCommand(c *command.Parts) *cobra.Command {
 const defaultNamespaceHelp = `Choose the current context. With -n, also give it a default namespace.
 
 The default applies to bare names such as web, to lists, and to specs that name no namespace. It does not apply to
-KIND/NAME, so a name that you copy from a message always means the same object. Nor does it rename a Compose project.`
+KIND/NAME, so a name that you copy from a message always means the same object. Nor does it rename a Compose project,
+or make "peer secret" look elsewhere for the cluster's secrets registries and log-shipping.`
 
 // contextCommand returns a command that edits the contexts, unless edit is nil, and lists them.
 func contextCommand(c *command.Parts, use string, least int, edit func(context.Context, *remote.Contexts, []string) error) *cobra.Command {

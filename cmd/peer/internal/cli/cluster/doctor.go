@@ -18,14 +18,23 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
+const doctorHelp = `Check this machine for problems that affect the cluster, such as firewall rules and kernel settings. The exit code
+is 1 if there are any. With --fix, show the commands that open the firewall, and run them if you agree.
+
+Beside the cluster's ports, a firewall must accept ICMPv6, and DNS on the links slp*. It must forward the traffic of
+slp*, slnat64 and published ports. Carried tunnels need established connections on the loopback link, which is not
+checked.
+
+Rules for iptables last only with netfilter-persistent, and you must save those of iptables-legacy yourself. With
+firewalld, --fix changes nothing if the runtime and permanent settings differ.`
+
 // DoctorCommand returns `peer doctor`.
 func DoctorCommand(c *command.Parts) *cobra.Command {
 	var output string
 	var fix, yes bool
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Check this machine for problems that affect the cluster",
-		Long: "Check this machine for problems that affect the cluster, such as firewall rules and kernel settings. The exit code\n" +
-			"is 1 if there are any. With --fix, show the commands that open the firewall, and run them if you agree.",
+		Long:    doctorHelp,
 		Example: "  peer doctor\n  peer doctor --fix",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -10,6 +10,12 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 )
 
+const inviteHelp = `Print the command to run on a new machine. It admits one machine, which joins through this peer, so this machine must
+be running. If the new machine can reach no machine of the cluster, use --call.
+
+With --call, this machine keeps calling until the other has joined, the token expires, or this peer restarts. After
+the first invitation of a member, the cluster can't go back to a release without members.`
+
 // InviteCommand returns `peer invite`.
 func InviteCommand(c *command.Parts) *cobra.Command {
 	ttl := time.Hour
@@ -17,8 +23,7 @@ func InviteCommand(c *command.Parts) *cobra.Command {
 	var member bool
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Print the command that adds a machine to the cluster",
-		Long: "Print the command to run on a new machine. It admits one machine, which joins through this peer, so this machine must\n" +
-			"be running. If the new machine can reach no machine of the cluster, use --call.",
+		Long:    inviteHelp,
 		Example: "  peer invite --ttl 30m\n  peer invite --member\n  peer invite --call 203.0.113.5",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

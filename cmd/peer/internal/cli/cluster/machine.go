@@ -45,6 +45,12 @@ func MachineListCommand(c *command.Parts) *cobra.Command {
 	return cmd
 }
 
+const drainHelp = "Move the pods and volumes away, and accept no new ones.\n\n" +
+	"A deployment's pods move in turn, which takes room for one more. Those with volumes, onLoss: failover or surge: 0 are\n" +
+	"down while they move. Pods of a perMachine deployment end at once.\n\n" +
+	"An address from a pool moves at once, which resets its connections. Volumes that fit nowhere stay with their pods, and\n" +
+	"`peer why machine/NAME` says so."
+
 // MachineDrainCommand returns `peer machine drain`.
 func MachineDrainCommand(c *command.Parts) *cobra.Command {
 	var evict bool
@@ -54,6 +60,7 @@ func MachineDrainCommand(c *command.Parts) *cobra.Command {
 			e.Unset = []string{machinekind.FieldEvict} // an earlier drain may have left it
 		}
 	})
+	cmd.Long = drainHelp
 	cmd.Flags().BoolVar(&evict, "evict", false, "also move the pods that keep data in the machine's directories, without that data")
 	return cmd
 }
@@ -125,6 +132,11 @@ func machineLabelCommand(c *command.Parts) *cobra.Command {
 	}
 }
 
+const tunnelHelp = `Create or remove a machine's WireGuard device. With auto, the --wireguard flag of the machine's peer decides.
+
+With on, a peer whose kernel lacks WireGuard runs its own, which costs more processor time and pauses while the peer
+restarts.`
+
 func machineTunnelCommand(c *command.Parts) *cobra.Command {
 	const field = "spec.wireguard"
 	settings := map[string]func(*apiv1.Edit){
@@ -134,7 +146,7 @@ func machineTunnelCommand(c *command.Parts) *cobra.Command {
 	}
 	return &cobra.Command{
 		Use: "wireguard NAME on|off|auto", Short: "Use WireGuard tunnels to other machines that use them",
-		Long:    "Create or remove a machine's WireGuard device. With auto, the --wireguard flag of the machine's peer decides.",
+		Long:    tunnelHelp,
 		Example: "  peer machine wireguard m2 on",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 || settings[args[1]] == nil {

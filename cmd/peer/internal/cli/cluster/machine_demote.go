@@ -14,13 +14,20 @@ import (
 	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
+const demoteHelp = `Make a manager a member. A member runs pods, but can't change the cluster, vote, or reach into other machines.
+Its pods stay, unless their namespace or their access needs a manager.
+The machine must be reachable, since it signs its own demotion. To become a manager again, it must leave and join.
+
+It must not have the root key. If a context reaches it over SSH, remove that context and add it again.
+
+In the default network mode, a pod that leaves a member gets a new address, unless it goes to a manager and got its
+address on one. A custom loop can attach to a member once it has declared the same steps on a manager.`
+
 func machineDemoteCommand(c *command.Parts) *cobra.Command {
 	var agreed bool
 	cmd := &cobra.Command{
 		Use: "demote NAME", Short: "Make a manager a member, permanently",
-		Long: "A member runs pods, but can't change the cluster, vote, or reach into other machines.\n" +
-			"Its pods stay, unless their namespace or their access needs a manager.\n" +
-			"The machine must be reachable, since it signs its own demotion. To become a manager again, it must leave and join.",
+		Long:              demoteHelp,
 		Example:           "  peer machine demote m4",
 		Args:              command.ExactArgs(1, "one machine"),
 		ValidArgsFunction: c.Complete.Machine,

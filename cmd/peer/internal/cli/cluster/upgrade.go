@@ -11,6 +11,26 @@ import (
 	"starling.dev/starling/upgrade"
 )
 
+const upgradeHelp = `Upgrade all machines to the release in FILE, a signed archive; name one for each architecture. Each machine tries
+the new version. If it gets worse, it returns to the old version, and the upgrade stops. The upgrade continues
+if you interrupt this command. To go back, name the archive of the old release.
+
+The machines go in the order of their names; one that already reports the archive's version is skipped. The file
+release.pub in the data directory may hold several further trusted keys. dpkg still lists the old version afterwards.
+
+A machine is healthy if its steps, pods, services, sites, DNS and connections work as before. Its trial fails if:
+  - the new peer ends, or is unhealthy for --timeout in all;
+  - a container restarts or fails without an edit, except a job or a worker that has finished its work;
+  - at least five requests to its sites fail, at more than twice the earlier rate plus one percentage point.
+
+With a --timeout above 30s, the pods of a machine whose new version hangs are replaced. While a peer restarts, packets
+that it translates between IPv4 and IPv6 pause. WebSockets and downloads through its sites continue for up to ten
+minutes.`
+
+const finishHelp = `Continue an upgrade, and wait for its end: retry a failed machine, and upgrade those that were paused or silent.
+
+If a machine falls silent during an upgrade, the others wait until this command leaves it out.`
+
 // UpgradeCommand returns `peer upgrade`.
 func UpgradeCommand(c *command.Parts) *cobra.Command {
 	u := &upgrade.Cluster{Check: 10 * time.Second, Timeout: 15 * time.Second, Say: c.Term.Say}
@@ -31,12 +51,14 @@ func UpgradeCommand(c *command.Parts) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use: "upgrade FILE...", Short: "Upgrade all machines to a release, one after the other; containers keep running",
-		Long: "Upgrade all machines to the release in FILE, a signed archive; name one for each architecture. Each machine tries\n" +
-			"the new version. If it gets worse, it returns to the old version, and the upgrade stops. The upgrade continues\nif you interrupt this command. To go back, name the archive of the old release.",
-		Example: "  peer upgrade starling_0.2.0_linux_amd64.tar.gz\n  peer upgrade starling_0.2.0_linux_amd64.tar.gz --only m3",
+		Long:    upgradeHelp,
+		Example: "  peer upgrade starling_0.3.0_linux_amd64.tar.gz\n  peer upgrade starling_0.3.0_linux_amd64.tar.gz --only m3",
 		Args:    fileArg, RunE: run(u.Start),
 	}
-	finish := &cobra.Command{Use: "finish", Short: "Continue a paused or failed upgrade, and wait for its end", Args: cobra.NoArgs, RunE: run(u.Start)}
+	finish := &cobra.Command{
+		Use: "finish", Short: "Continue a paused or failed upgrade, and wait for its end", Long: finishHelp,
+		Args: cobra.NoArgs, RunE: run(u.Start),
+	}
 	for _, cmd := range []*cobra.Command{cmd, finish} {
 		cmd.Flags().StringSliceVar(&u.Only, "only", nil, "upgrade only these `MACHINES`, and pause the others")
 		cmd.Flags().Var(command.Duration{To: &u.Check}, "check", "how long each machine must be healthy with the new version")

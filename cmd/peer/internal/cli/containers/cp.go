@@ -50,7 +50,7 @@ func CopyCommand(c *command.Parts) *cobra.Command {
 			return copyOut(cmd.Context(), c, start, args[1])
 		},
 	}
-	cmd.Flags().StringVarP(&container, "container", "c", "", "the container, if the pod has several")
+	cmd.Flags().StringVarP(&container, "container", "c", "", "the container (default: the only one without a role)")
 	return cmd
 }
 

@@ -45,7 +45,7 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 			return runExec(cmd.Context(), c, start, stdin || start.GetTty())
 		},
 	}
-	cmd.Flags().StringVarP(&start.Container, "container", "c", "", "the container, if the pod has several")
+	cmd.Flags().StringVarP(&start.Container, "container", "c", "", "the container (default: the only one without a role)")
 	cmd.Flags().BoolVarP(&stdin, "stdin", "i", false, "pass the standard input to the command")
 	cmd.Flags().BoolVarP(&start.Tty, "tty", "t", false, "allocate a terminal")
 	cmd.Flags().StringVarP(&start.User, "user", "u", "", "run as `USER` or USER:GROUP, by name or number (default: the container's)")

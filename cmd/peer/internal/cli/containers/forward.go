@@ -11,6 +11,12 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 )
 
+const registryHelp = `Serve the cluster's images as a registry on a loopback port, 5000 by default. Only you and root can use it.
+
+In specs, localhost:5000/shop:1 is localhost/shop:1, and localhost:5000/registry.example/shop:1 is
+registry.example/shop:1. A push ends when a second machine has the image, if one can be reached. The image must
+include the architecture of the machine that takes it.`
+
 // ForwardCommand returns `peer forward`.
 func ForwardCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
@@ -33,7 +39,7 @@ func ForwardCommand(c *command.Parts) *cobra.Command {
 	}
 	cmd.AddCommand(&cobra.Command{
 		Use: "registry [PORT]", Short: "Push and pull images through a local port", Args: cobra.MaximumNArgs(1),
-		Long:    "Serve the cluster's images as a registry on a loopback port, 5000 by default. Only you and root can use it.",
+		Long:    registryHelp,
 		Example: "  peer forward registry &\n  podman push --tls-verify=false shop:1 localhost:5000/shop:1",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			port, err := strconv.ParseUint(append(args, "5000")[0], 10, 16)

@@ -20,11 +20,19 @@ import (
 
 const logsHelp = `Print the output of a container, on any machine of the cluster; for a deployment or job, of one of its pods.
 
-With --all, for a project and with --label, print the output of all pods as one stream, in the order
-of time. That includes pods which moved, were stopped or were deleted within a day, and with -f, pods that start later.
-A stream covers one namespace. With --all, --tail counts the lines of each pod; for a namespace or a label, of the whole stream.
+With --all, for a project and with --label, print the output of all pods as one stream, in the order of time. That
+includes pods which moved, were stopped or were deleted within a day, and with -f, pods that start later. A stream
+covers one namespace. With --all, --tail counts the lines of each pod; for a namespace or a label, of the whole
+stream.
 
-For a site, print the last requests of all machines.`
+For a site, print the last requests of all machines. Each line has the machine, the visitor, the request without its
+query, the status, the size and the duration.
+
+An unreachable machine is named on standard error. The exit code is 1 if a pod that has run can't be read; with -f,
+its lines follow when its machine is back. POD@MACHINE marks a line that a member reports for a pod that is not on it
+now.
+
+Lines of up to 16 MiB stay whole, or 1 MiB in a stream. A machine keeps at most 512 MiB from 2,000 ended pods.`
 
 // LogsCommand returns `peer logs`.
 func LogsCommand(c *command.Parts) *cobra.Command {
@@ -56,7 +64,7 @@ func LogsCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&r.req.Container, "container", "c", "", "the container, if the pod has several; with --all, '*' selects all")
+	f.StringVarP(&r.req.Container, "container", "c", "", "the container (default: no sidecar or init); with --all, '*' selects all")
 	f.BoolVarP(&r.req.Follow, "follow", "f", false, "keep printing new output, also after restarts")
 	f.BoolVarP(&r.req.Previous, "previous", "p", false, "print the output from before the last restart")
 	f.Int32Var(&r.req.Tail, "tail", 0, "only the last `N` lines (default: all); with 0 and -f, only new lines")

@@ -26,9 +26,11 @@ func Command(c *command.Parts, run RunFunc) *cobra.Command {
 		Long: "Serve a page about the cluster on this computer's loopback, and open it. It has your rights, and ends with this command.\n" +
 			"It shows apps and their problems, and deploys an image or a pasted Compose file. Pasted text reads no file or variable\n" +
 			"of this computer.\n\n" +
-			"The link contains a token. Anyone on this computer who has it can act as you.",
-		Example: "  peer dashboard\n  peer --on production dashboard --port 8001 --no-browser",
-		Args:    cobra.NoArgs,
+			"The link contains a token. Anyone on this computer who has it can act as you.\n" +
+			"It needs a browser of 2024 or later.",
+		Example: "  peer dashboard\n  peer --on production dashboard --port 8001 --no-browser\n" +
+			"  ssh -t -L 8001:127.0.0.1:8001 root@m1 peer dashboard --port 8001",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			if _, err := c.Conn.Peer().Machines(ctx, &apiv1.MachinesRequest{}); err != nil {

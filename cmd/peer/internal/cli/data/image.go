@@ -59,11 +59,14 @@ func imageRemoveCommand(c *command.Parts) *cobra.Command {
 	}
 }
 
+const pruneHelp = `Remove images from this machine that none of its pods needs for its current or previous revision.
+Loaded images stay, since they may be the only copy. Machines also do this automatically, after an image was unused
+for a day, or within an hour if less than 15% of the disk is free. The layers of failed pulls go too.`
+
 func imagePruneCommand(c *command.Parts) *cobra.Command {
 	return &cobra.Command{
 		Use: "prune", Short: "Remove unused images from this machine",
-		Long: "Remove images from this machine that none of its pods needs for its current or previous revision.\n" +
-			"Loaded images stay, since they may be the only copy. Machines also do this automatically, after an image was unused\nfor a day, or at once if the disk is nearly full.",
+		Long:    pruneHelp,
 		Example: "  peer image prune",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return removeImages(cmd.Context(), c, nil) },
@@ -78,12 +81,16 @@ func removeImages(ctx context.Context, c *command.Parts, refs []string) error {
 	return printImages(c.Term, got, "")
 }
 
+const loadHelp = "" +
+	"Load the images of an archive to this machine. The archive comes from `docker save`, or is an OCI layout in a tar file.\n" +
+	"It may be compressed with gzip.\n\n" +
+	"A tag means the image that was loaded or pushed last, on any reachable manager."
+
 func imageLoadCommand(c *command.Parts) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "load -f FILE", Short: "Load images from an archive, without a registry",
-		Long: "Load the images of an archive to this machine. The archive comes from `docker save`, or is an OCI layout in a tar file.\n" +
-			"It may be compressed with gzip.",
+		Long:    loadHelp,
 		Example: "  peer image load -f hello.tar\n  docker save hello:1 | peer image load -f -",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {

@@ -12,6 +12,15 @@ import (
 	"starling.dev/starling/internal/logs"
 )
 
+const importHelp = `Set the values of a .env or htpasswd file.
+
+Values are read as Docker Compose reads them. A file is refused if a $, a quote or a comment would change a value; put
+such a value in single quotes.`
+
+const checkHelp = `Check that every machine has the values, or has erased them.
+
+It only warns of members that a namespace no longer allows, and that have not confirmed the erasure.`
+
 // SecretCommand returns `peer secret`.
 func SecretCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
@@ -52,11 +61,11 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 		func(s secrets.Secret, ctx context.Context, name string) error { return s.Generate(ctx, name, length) },
 	).Flags().Int64Var(&length, "length", 32, "the number of letters and digits")
 	add("rotate SECRET NAME", "Replace a generated value with a new one", "rotate app session-key", secrets.Secret.Rotate)
-	add("import SECRET FILE", "Set the values of a .env or htpasswd file", "import app .env", secrets.Secret.Import)
+	add("import SECRET FILE", "Set the values of a .env or htpasswd file", "import app .env", secrets.Secret.Import).Long = importHelp
 	add("unset SECRET NAME", "Remove a value from the current revision", "unset db old-password", secrets.Secret.Unset)
 	add("reveal SECRET NAME", "Print a value", "reveal db password", secrets.Secret.Reveal)
 	add("check SECRET", "Check that every machine has the values, or has erased them", "check db",
-		func(s secrets.Secret, ctx context.Context, _ string) error { return s.Check(ctx) })
+		func(s secrets.Secret, ctx context.Context, _ string) error { return s.Check(ctx) }).Long = checkHelp
 	cmd.AddCommand(removeCommand(c, "Secret", "Erase a secret and all its values permanently", "  peer secret rm db"))
 	return cmd
 }

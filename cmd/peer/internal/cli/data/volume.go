@@ -14,6 +14,18 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 )
 
+const moveHelp = `Move a volume with its pods, which stop only for the last changes.
+
+Owners, modes, ACLs, capabilities, and the attributes user.* and trusted.* are kept. The old machine frees the space
+after ten minutes. A volume can't move with more than one file per 2Ki of a machine's memory, or from a member while
+it holds more than its size.`
+
+const cancelHelp = `Cancel a move, or a rollback with data. After a cancelled rollback, the old specs run with the newer data.`
+
+const discardHelp = `Delete a snapshot, or data that was set aside.
+
+A machine that has set aside five copies from a member takes no new one until you discard some.`
+
 // VolumeCommand returns `peer volume`.
 func VolumeCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
@@ -63,10 +75,11 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	only := func(do func(volumes.Volume, context.Context) error) action {
 		return func(v volumes.Volume, ctx context.Context, _ string) error { return do(v, ctx) }
 	}
-	add("move VOLUME MACHINE", "Move a volume with its pods, which stop only for the last changes", "move db-0-data m2",
-		func(v volumes.Volume, ctx context.Context, machine string) error { return v.Move(ctx, machine, plan) },
-	).Flags().BoolVar(&plan, "plan", false, "only show what would move")
-	add("cancel VOLUME", "Cancel a move, or a rollback with data", "cancel db-0-data", only(volumes.Volume.Cancel))
+	move := add("move VOLUME MACHINE", "Move a volume with its pods, which stop only for the last changes", "move db-0-data m2",
+		func(v volumes.Volume, ctx context.Context, machine string) error { return v.Move(ctx, machine, plan) })
+	move.Long = moveHelp
+	move.Flags().BoolVar(&plan, "plan", false, "only show what would move")
+	add("cancel VOLUME", "Cancel a move, or a rollback with data", "cancel db-0-data", only(volumes.Volume.Cancel)).Long = cancelHelp
 	add("backup VOLUME", "Make a backup now", "backup db-0-data", only(volumes.Volume.Backup))
 	add("backups VOLUME", "List the backups", "backups db-0-data", only(volumes.Volume.ListBackups))
 	add("verify VOLUME", "Read and check all backups", "verify db-0-data", only(volumes.Volume.Verify))
@@ -75,6 +88,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
 	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
 	add("recover VOLUME DATA", `Continue from data that ls shows, or from "empty", and set the current data aside`, "recover db-0-data m2/1", volumes.Volume.Recover)
-	add("discard VOLUME DATA", "Delete a snapshot, or data that was set aside", "discard db-0-data m1/1", volumes.Volume.Discard)
+	add("discard VOLUME DATA", "Delete a snapshot, or data that was set aside", "discard db-0-data m1/1",
+		volumes.Volume.Discard).Long = discardHelp
 	return cmd
 }

@@ -12,6 +12,11 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
+const eventsHelp = `List the results of steps on all machines, oldest first, and when this machine found others silent or back.
+
+Superseded results are removed after an hour, once a machine exceeds its --log-budget. A machine remembers the last
+512 times that others fell silent or came back, until its peer restarts.`
+
 // EventsCommand returns `peer events`.
 func EventsCommand(c *command.Parts) *cobra.Command {
 	var follow bool
@@ -19,7 +24,7 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 	var authors api.Authors
 	cmd := &cobra.Command{
 		Use: "events [OBJ|PROJECT]", Short: "List the results of steps",
-		Long:              "List the results of steps on all machines, oldest first, and when this machine found others silent or back.",
+		Long:              eventsHelp,
 		Example:           "  peer events web -f",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,

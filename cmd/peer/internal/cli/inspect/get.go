@@ -21,6 +21,13 @@ import (
 	"starling.dev/starling/kinds/selector"
 )
 
+const getHelp = "List the objects of a kind or a project, or print one. `peer get namespaces` lists the projects too; as YAML or JSON,\n" +
+	"it prints only the namespaces that have a spec.\n\n" +
+	"The output of -o yaml and -o json can be applied again; the status, and objects that loops created, are then ignored.\n" +
+	"With -o wide, PARENT is the revision that a pod runs, and REV counts its own changes.\n\n" +
+	"A time without a zone is by this computer's clock. --at takes the end of a day or minute, and --since of other\n" +
+	"commands its beginning."
+
 // GetCommand returns `peer get`.
 func GetCommand(c *command.Parts) *cobra.Command {
 	var output, at string
@@ -29,8 +36,7 @@ func GetCommand(c *command.Parts) *cobra.Command {
 	var authors api.Authors
 	cmd := &cobra.Command{
 		Use: "get [KIND|OBJ|PROJECT]", Short: "List and print objects",
-		Long: "List the objects of a kind or a project, or print one. `peer get namespaces` lists the projects too; as YAML or JSON,\n" +
-			"it prints only the namespaces that have a spec.",
+		Long:              getHelp,
 		Example:           "  peer get pods -o wide\n  peer get web -o yaml\n  peer get web --at 3\n  peer get pods -w --not-by 'loop:*'",
 		Args:              command.ObjectArgs(0, 2),
 		ValidArgsFunction: c.Complete.GetArgs,

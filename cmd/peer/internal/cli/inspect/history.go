@@ -13,6 +13,17 @@ import (
 	"starling.dev/starling/kinds"
 )
 
+const historyHelp = `List the changes of an object, a project or the whole cluster, latest first: who changed what. The current revision
+is marked *, and those of a deployment that failed lately say so. Only --diff shows values other than images and
+replicas. A project's list leaves out the pods that its apps have made, unless --by selects their author.
+
+Concurrent revisions get a suffix, as in 5.1717, and their merge is called 5.1717+5.4993. People's changes are kept
+forever; an object that a loop created is forgotten a day after its deletion.
+
+The audit trail also has changes of users, invite, machine remove, reset-quorum, backup, volume discard, image load
+and image rm. It lacks the arguments of exec, reading, logins and pushed images. Refusals, and root's actions on a
+member, go to the machine's journal.`
+
 // HistoryCommand returns `peer history`.
 func HistoryCommand(c *command.Parts) *cobra.Command {
 	var authors api.Authors
@@ -20,9 +31,7 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 	var diff, audit bool
 	cmd := &cobra.Command{
 		Use: "history [OBJ|PROJECT]", Short: "List changes and their authors",
-		Long: "List the changes of an object, a project or the whole cluster, latest first: who changed what. The current revision\n" +
-			"is marked *, and those of a deployment that failed lately say so. Only --diff shows values other than images and\n" +
-			"replicas. A project's list leaves out the pods that its apps have made, unless --by selects their author.",
+		Long:              historyHelp,
 		Example:           "  peer history web --diff\n  peer history --by 'user:*' --since 1h\n  peer history --audit",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,

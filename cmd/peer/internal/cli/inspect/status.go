@@ -17,17 +17,28 @@ import (
 // statusLines is how many of a pod's last log lines `peer status` shows.
 const statusLines = 5
 
+const statusHelp = `Show an app's state, image, URLs and pods. For any object, show its findings, and each of its steps: what it waits
+for, since when, and how long it worked. The last output of a pod follows, or the recent requests of a site or
+deployment.
+
+For a project, show its problems and apps. Without a name, or with a kind, show one line per object. Of more than 24
+objects of several kinds, a terminal gets the apps and the objects in trouble; -o wide and pipes get all.
+The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).
+
+The marks of steps are:
+  ✓ done      ▶ running              ▷ about to run   · waiting
+  ✗ blocked   ↻ failed and retried   ↩ being undone   - not needed
+
+A request has failed if it got no answer, or a status from 500 on other than 501. P50 and P99 estimate the time until
+the answer began.`
+
 // StatusCommand returns `peer status`.
 func StatusCommand(c *command.Parts) *cobra.Command {
 	var net, strict, watch bool
 	var output string
 	cmd := &cobra.Command{
 		Use: "status [KIND|OBJ|PROJECT]", Short: "Show the state of an app, a project or other objects",
-		Long: "Show an app's state, image, URLs and pods. For any object, show its findings, and each of its steps: what it waits\n" +
-			"for, since when, and how long it worked. The last output of a pod follows, or the recent requests of a site or deployment.\n" +
-			"For a project, show its problems and apps. Without a name, or with a kind, show one line per object. Of more than 24\n" +
-			"objects of several kinds, a terminal gets the apps and the objects in trouble; -o wide and pipes get all.\n" +
-			"The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).",
+		Long:              statusHelp,
 		Example:           "  peer status web\n  peer status shop -w\n  peer status\n  peer status pods\n  peer status machine/m1 --net",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.GetArgs,

@@ -19,15 +19,20 @@ type question struct {
 	strict, details bool
 }
 
+const whyHelp = `Show the deepest cause that keeps an object from doing its work, the last edit, and what to do. --details adds the
+chain of steps, with machines and times, and all findings about the object and its dependencies.
+With a project, or without a name, explain the worst problem of the project or the cluster.
+The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).
+
+Asking changes nothing, but for a failing site it may send one request to that site's pods. In JSON, findings with one
+cause share their causeId.`
+
 // WhyCommand returns `peer why`.
 func WhyCommand(c *command.Parts) *cobra.Command {
 	var q question
 	cmd := &cobra.Command{
 		Use: "why [OBJ|PROJECT]", Short: "Explain why something does not work, and what to do",
-		Long: "Show the deepest cause that keeps an object from doing its work, the last edit, and what to do. --details adds the\n" +
-			"chain of steps, with machines and times, and all findings about the object and its dependencies.\n" +
-			"With a project, or without a name, explain the worst problem of the project or the cluster.\n" +
-			"The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).",
+		Long:              whyHelp,
 		Example:           "  peer why\n  peer why web\n  peer why site/shop --details",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,

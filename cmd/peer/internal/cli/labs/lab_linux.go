@@ -60,9 +60,15 @@ func LabCommand() *cobra.Command {
 	return c
 }
 
+const upHelp = `Start a lab; an existing one starts with its previous state.
+
+In --places, a rented machine has a public address, and one in a cloud a private address that a public one maps to.
+Those of a home share a masquerading router. The first place can't be a home. Such a lab has up to 63 machines, and
+uses WireGuard.`
+
 func (f *labFlags) up() *cobra.Command {
 	c := &cobra.Command{
-		Use: "up", Short: "Start a lab; an existing one starts with its previous state", Args: f.placesArgs,
+		Use: "up", Short: "Start a lab; an existing one starts with its previous state", Long: upHelp, Args: f.placesArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			l, err := f.open(c)
 			if err != nil {
@@ -158,7 +164,7 @@ func (f *labFlags) kill() *cobra.Command {
 }
 
 func (f *labFlags) breakDisk() *cobra.Command {
-	const short = "Make the disk of machine N fail while the machine lives; kill and start repair it"
+	const short = "Make the disk of machine N fail, in a lab started with --disk; kill and start repair it"
 	return f.onMachine("break N disk", short, cobra.ExactArgs(2), func(_ context.Context, l *lab.Lab, n int, part []string) error {
 		if part[0] != "disk" {
 			return fmt.Errorf("%q can't be broken; write `peer lab break %d disk`", part[0], n)

@@ -35,7 +35,7 @@ func (linuxMachine) AddCommands(c *command.Parts, root *cobra.Command) {
 func (linuxMachine) Restorer(c *command.Parts, cmd *cobra.Command) command.RestoreFunc {
 	f := &daemonFlags{build: c.Build}
 	f.add(cmd)
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" })
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" && f.Name != "machine-id" })
 
 	return func(backup io.Reader) (time.Time, error) {
 		cfg, err := f.config(cmd.ErrOrStderr())

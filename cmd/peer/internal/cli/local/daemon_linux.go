@@ -39,7 +39,8 @@ func (f *daemonFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.advertise, "advertise", "", "address that the other machines use (default: the source address of connections to them)")
 	fl.StringVar(&f.cfg.ContainerdSocket, "containerd", "", "containerd's socket (default: the system's, or else that of a containerd that the peer starts)")
 	fl.BoolVar(&f.cfg.SeparateShims, "separate-shims", false, "give each new container its own containerd shim, which takes more memory")
-	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine (default starling)")
+	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine; "+
+		"a unit that peer install did not write then needs ProtectControlGroups=no (default starling)")
 	fl.StringSliceVar(&f.cfg.Registries, "plain-registry", nil, "registry hosts that are accessed without TLS")
 	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered, also --wireguard=false; default: on if the kernel has it)", func(s string) error {
 		on, err := strconv.ParseBool(s)

@@ -8,12 +8,18 @@ import (
 	"starling.dev/starling/systemd"
 )
 
+const installHelp = `Install the peer as a systemd service that starts at boot.
+
+Each install replaces the flags of the last one, and restarts the peer. Containers keep running. Give --data before
+the two dashes.`
+
 // installCommand installs the peer as a systemd service.
 func installCommand() *cobra.Command {
 	var data string
 	c := &cobra.Command{
 		Use:   "install [-- FLAGS OF up]",
 		Short: "Install the peer as a systemd service that starts at boot",
+		Long:  installHelp,
 		RunE: func(c *cobra.Command, args []string) error {
 			return systemd.Install(c.Context(), c.OutOrStdout(), data, args)
 		},

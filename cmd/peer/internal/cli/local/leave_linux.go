@@ -18,6 +18,14 @@ import (
 	"starling.dev/starling/systemd"
 )
 
+const leaveHelp = `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
+and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
+A member can't move anything, so run "peer machine drain NAME" on a manager first.
+With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
+log, containers, networks and volumes.
+
+It gives up after one to two minutes without progress. The program stays, and so do the firewall rules that you added.`
+
 // leaveCommand removes this machine from its cluster.
 func leaveCommand(build command.Build) *cobra.Command {
 	f := &daemonFlags{build: build}
@@ -25,12 +33,8 @@ func leaveCommand(build command.Build) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leave",
 		Short: "Leave the cluster",
-		Long: `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
-and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
-A member can't move anything, so run "peer machine drain NAME" on a manager first.
-With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
-log, containers, networks and volumes.`,
-		Args: cobra.NoArgs,
+		Long:  leaveHelp,
+		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, err := f.config(c.ErrOrStderr())
 			if err != nil {

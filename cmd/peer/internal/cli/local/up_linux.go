@@ -38,7 +38,9 @@ func upCommand(build command.Build) *cobra.Command {
 	}
 	f.add(c)
 	c.Flags().StringVar(&f.cfg.Cluster, "cluster", "", "name of a new cluster (default starling)")
-	c.Flags().StringVar(&f.cfg.Network, "network", "", "the source of pod addresses in a new cluster: routed (a prefix per machine, routed by the others), lan (the prefix of the LAN), or cloud (allocated by a loop named cloud) (default routed)")
+	c.Flags().StringVar(&f.cfg.Network, "network", "", "the source of pod addresses in a new cluster, which can't be changed later: "+
+		"routed (a prefix per machine, routed by the others), lan (the prefix of the LAN), "+
+		"or cloud (allocated by a loop named cloud) (default routed)")
 	return c
 }
 
@@ -62,6 +64,11 @@ func runPeer(ctx context.Context, cfg daemon.Config, registryAuth string) error 
 	return err
 }
 
+const joinHelp = "Join a cluster, and run the peer.\n\n" +
+	"On a machine that has joined before, `peer join ADDR` without a token tells it the new address of another machine.\n\n" +
+	"Also give ADDR, or ADDR:PORT, if the addresses in the token are not reachable, as with a cloud's public address or a\n" +
+	"forwarded port."
+
 // joinCommand makes this machine a member of a cluster and runs the peer.
 func joinCommand(build command.Build) *cobra.Command {
 	f := &daemonFlags{build: build}
@@ -71,9 +78,8 @@ func joinCommand(build command.Build) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join [ADDR] --token TOKEN",
 		Short: "Join a cluster, and run the peer",
-		Long: "Join a cluster, and run the peer.\n\n" +
-			"On a machine that has joined before, `peer join ADDR` without a token tells it the new address of another machine.",
-		Args: cobra.MaximumNArgs(1),
+		Long:  joinHelp,
+		Args:  cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				req.Addr = args[0]

@@ -29,7 +29,7 @@ func CanCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "can USER COMMAND [OBJ]", Short: "Tell whether a user may do something, and why",
 		Long: "Tell whether a user may run a command on an object as it is now, or else in the namespace of -n or the whole cluster.\n" +
-			"The exit code is 1 if not. The commands are:\n" + verbs + ".",
+			"The exit code is 1 if not. The commands are " + strings.Replace(verbs, " get,", "\nget,", 1) + ".",
 		Example: "  peer can alice delete pod/web\n  peer can ci deploy deployment/shop/web",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 || len(args) > 3 {

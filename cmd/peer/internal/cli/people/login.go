@@ -25,7 +25,8 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 		Use: "login [INVITATION] [HOST]", Short: "Log in to a cluster with your SSH key",
 		Long: "Log in over port 7947 of any machine, and make the cluster the current context. Your SSH key signs once.\n" +
 			"The invitation from `peer user add` identifies the cluster. With only a HOST, the cluster that answers there is\n" +
-			"remembered. Without arguments, the current login is renewed. `peer logout` ends it.\n\n" +
+			"remembered. Without arguments, the current login is renewed. `peer logout` ends it.\n" +
+			"If you reach the machines under another address, add it after the invitation.\n\n" +
 			"For an image registry, pass USER:PASSWORD to `peer secret set registries HOST` instead.",
 		Example: "  peer login m1.example.com\n  peer login",
 		Args:    cobra.MaximumNArgs(2),
@@ -64,7 +65,7 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&key, "key", "", "the `FILE` of your SSH key (default: those of the agent and in ~/.ssh)")
 	cmd.Flags().StringVar(&name, "name", "", "the context's name (default: the cluster's name)")
-	cmd.Flags().Var(command.Duration{To: &ttl}, "ttl", "how long the login is valid")
+	cmd.Flags().Var(command.Duration{To: &ttl}, "ttl", "how long the login is valid, at most 24h")
 	return cmd
 }
 

@@ -22,19 +22,15 @@ import (
 	"starling.dev/starling/internal/spec/keyfile"
 )
 
-const rolesHelp = `The roles are:
-  viewer      reads objects, their history and their logs
-  operator    also changes them, enters containers and reveals secrets
-  admin       also grants roles; for the whole cluster, it may do everything
-  privileged  lets an operator do things that equal root on a machine
-
-A role is for the whole cluster, unless --namespace limits it.`
+const userHelp = "A user logs in with an SSH key, and needs no account on any machine. Root on a manager stays an admin.\n\n" +
+	"doctor, metrics and machine rtt take a role for the whole cluster.\n\n" +
+	rolesHelp
 
 // UserCommand returns `peer user`.
 func UserCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "user", Short: "Manage people and tokens, and their roles",
-		Long: "A user logs in with an SSH key, and needs no account on any machine. Root on a manager stays an admin.\n\n" + rolesHelp,
+		Long: userHelp,
 	})
 	cmd.AddCommand(userListCommand(c), userAddCommand(c), userTokenCommand(c), userRemoveCommand(c),
 		userRoleCommand(c, "grant", "Give a role to a user"), userRoleCommand(c, "revoke", "Take a role from a user"))
@@ -106,7 +102,8 @@ func userAddCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NAME --key FILE", Short: "Add a person, or give one more keys",
 		Long: "Add a person with public SSH keys, and print the command with which they log in.\n\n" +
-			"The first user is an admin, and turns users on permanently. The command then also prints a recovery key.\n\n" + rolesHelp,
+			"The first user is an admin, and turns users on permanently. The command then also prints a recovery key,\n" +
+			"which begins with " + login.RecoveryLabel + ". Send that to nobody.\n\n" + rolesHelp,
 		Example: "  peer user add alice --key alice.pub\n  peer user add bob --key bob.pub --role operator --namespace shop",
 		Args:    command.ExactArgs(1, "one user"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -120,7 +117,7 @@ func userAddCommand(c *command.Parts) *cobra.Command {
 			return addUser(cmd.Context(), c, req)
 		},
 	}
-	cmd.Flags().StringArrayVar(&files, "key", nil, "a `FILE` with public SSH keys, one on each line; - is the standard input")
+	cmd.Flags().StringArrayVar(&files, "key", nil, "a `FILE` with public SSH keys, of OpenSSH or RFC 4716; - is the standard input")
 	flags.add(cmd)
 	return cmd
 }
@@ -240,15 +237,20 @@ func sayInvitation(c *command.Parts, got *apiv1.ChangeUserResponse) error {
 	return err
 }
 
+const tokenHelp = "" +
+	"Print a token. With it in $" + command.TokenEnv + ", commands need nothing else to reach the cluster. No machine has it.\n" +
+	"A token can't be changed; `peer user remove NAME` ends it early. If it is limited to one namespace, that is its\n" +
+	"default for commands without -n.\n\n" +
+	"Running commands end when the token expires. Commands fail if $PEER_SOCKET is set too.\n\n" +
+	rolesHelp
+
 func userTokenCommand(c *command.Parts) *cobra.Command {
 	ttl := 90 * 24 * time.Hour
 	var flags roleFlags
 	var addresses []string
 	cmd := &cobra.Command{
 		Use: "token NAME --role ROLE", Short: "Create a token for a program, such as CI",
-		Long: "Print a token. With it in $" + command.TokenEnv + ", commands need nothing else to reach the cluster. No machine has it.\n" +
-			"A token can't be changed; `peer user remove NAME` ends it early. If it is limited to one namespace, that is its\n" +
-			"default for commands without -n.\n\n" + rolesHelp,
+		Long:    tokenHelp,
 		Example: "  peer user token ci --role operator --namespace shop --ttl 30d",
 		Args:    command.ExactArgs(1, "one token"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -353,5 +355,8 @@ func userRoleCommand(c *command.Parts, verb, short string) *cobra.Command {
 		},
 	}
 	flags.addNamespace(cmd)
+	if verb == "grant" {
+		cmd.Long += "\n\n" + grantHelp
+	}
 	return cmd
 }

@@ -14,6 +14,17 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
+const applyHelp = "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\n" +
+	"no longer contains are removed.\n\n" +
+	namespaceHelp + "\n\n" +
+	waitHelp + "\n\n" +
+	"The URLs of the apps go to standard error. When the command returns, the change is on the disks of two machines, or it\n" +
+	"says that it isn't. If both sides of a partition have created the same name, the next apply, edit or rollback keeps\n" +
+	"the object that has the name, and deletes the other.\n\n" +
+	"A spec takes precedence over a Compose file's object of the same name. Compose variables whose names end in TOKEN,\n" +
+	"PASSPHRASE, PWD, _PW or APIKEY go into the project's secret, but are not generated. A value of fewer than 12\n" +
+	"characters goes there only if its name clearly marks a secret, such as PASSWORD or API_KEY."
+
 // ApplyCommand returns `peer apply`.
 func ApplyCommand(c *command.Parts) *cobra.Command {
 	var from sources
@@ -21,8 +32,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 	var wait waiting
 	cmd := &cobra.Command{
 		Use: "apply -f FILE", Short: "Create or update objects from files",
-		Long: "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\n" +
-			"no longer contains are removed.\n\n" + namespaceHelp + "\n\n" + waitHelp,
+		Long: applyHelp,
 		Example: "  peer apply -f web.yaml -m 'greet in French'\n  peer apply -f compose.yaml --prune --wait\n" +
 			"  peer apply -f web.yaml -n staging --dry-run",
 		Args: from.noArgs,

@@ -17,13 +17,17 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
+const deleteHelp = "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\n" +
+	"Secrets, and the volumes of pods, stay until they are deleted by name.\n" +
+	"The data of a volume is kept for another 24 hours."
+
 // DeleteCommand returns `peer delete`.
 func DeleteCommand(c *command.Parts) *cobra.Command {
 	var from sources
 	var note string
 	cmd := &cobra.Command{
 		Use: "delete OBJ... | -f FILE", Short: "Delete objects",
-		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nSecrets, and the volumes of pods, stay until they are deleted by name. The data of a volume is kept for another 24 hours.",
+		Long:              deleteHelp,
 		Example:           "  peer delete web\n  peer delete -f web.yaml\n  peer delete -f compose.yaml -n shop-preview",
 		ValidArgsFunction: c.Complete.Objects,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -15,6 +15,20 @@ import (
 	"starling.dev/starling/deploy"
 )
 
+const deployHelp = "Build the images of a Compose file or a Dockerfile, send the layers that the cluster lacks, and follow the rollout.\n" +
+	"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\n" +
+	"image changes.\n\n" +
+	namespaceHelp + "\n\n" +
+	"compose.override.yaml is read if it exists. Images are built for the architecture of the machine that answers, and\n" +
+	"named by digest. The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n\n" +
+	"The command succeeds when all pods have been ready for three seconds. A Dockerfile with one port and no HEALTHCHECK is\n" +
+	"ready when that port accepts connections. A failed job runs again; scheduled and manual jobs are neither started nor\n" +
+	"awaited. After an interruption, the rollout goes on.\n\n" +
+	"It fails if a container fails three times in a row (for a minute, if several services change), a job fails, or a\n" +
+	"deployment rejects its revision. Objects that someone else has changed meanwhile don't go back. The failed version\n" +
+	"remains a revision, so use --to in a later rollback.\n\n" +
+	fromDockerHelp
+
 // DeployCommand returns `peer deploy`.
 func DeployCommand(c *command.Parts) *cobra.Command {
 	var from sources
@@ -23,9 +37,7 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 	d := deploy.Session{Timeout: 5 * time.Minute}
 	cmd := &cobra.Command{
 		Use: "deploy [DIR]", Short: "Build and run a directory's Compose file or Dockerfile", Args: cobra.MaximumNArgs(1),
-		Long: "Build the images of a Compose file or a Dockerfile, send the layers that the cluster lacks, and follow the rollout.\n" +
-			"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\n" +
-			"image changes.\n\n" + namespaceHelp + "\n\n" + fromDockerHelp,
+		Long: deployHelp,
 		Example: "  peer deploy\n  peer deploy ./shop --on ssh://root@m1\n  peer deploy -f compose.yaml -f production.yaml\n" +
 			"  sudo peer deploy --from-docker --without traefik,watchtower",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -10,8 +10,12 @@ import (
 	"starling.dev/starling/deploy"
 )
 
-const fromDockerHelp = "With --from-docker, take over the project that this machine's Docker runs, with its images and its data.\n" +
-	"Its ports open once it is ready; if it fails before, Docker's containers run again. After an interruption, repeat the command."
+const fromDockerHelp = `With --from-docker, take over the project that this machine's Docker runs, with its images and its data. Its ports
+open once it is ready; if it fails before, Docker's containers run again. After an interruption, repeat the command.
+
+A takeover needs the role admin, and refuses files whose mounts or variables differ from those of the containers. A
+service without a health check or ports is ready after a few seconds, or after 30 if it has crashed. A read-only mount
+that is too large for a config becomes a volume. A directory that has become a volume stays one until you rename it.`
 
 // fromDocker holds the flags of `peer deploy --from-docker`.
 type fromDocker struct{ on, noFallback, agreed bool }

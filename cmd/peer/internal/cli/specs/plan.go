@@ -11,6 +11,16 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
+const planHelp = `Show which fields would change, which steps would run again and where, what would stay, and how this
+affects the service. Nothing is changed. The exit code is 2 if there would be changes.
+
+With --lose, show what would happen if a machine or a zone died now. The exit code is 2 if something would not
+come back, or if no majority would remain.
+
+Its times leave out fetching images and starting. "may not come back" means that pods compete for room, and "stops"
+that a lease needs the majority. "ends", "may move" and "exists only there" are no failures. A machine counts as a
+share's server only if the URL has its name or address.`
+
 // PlanCommand returns `peer plan`.
 func PlanCommand(c *command.Parts) *cobra.Command {
 	var from sources
@@ -18,10 +28,7 @@ func PlanCommand(c *command.Parts) *cobra.Command {
 	var lose []string
 	cmd := &cobra.Command{
 		Use: "plan -f FILE", Short: "Show what applying files, or losing a machine, would change",
-		Long: "Show which fields would change, which steps would run again and where, what would stay, and how this\n" +
-			"affects the service. Nothing is changed. The exit code is 2 if there would be changes.\n\n" +
-			"With --lose, show what would happen if a machine or a zone died now. The exit code is 2 if something would not\n" +
-			"come back, or if no majority would remain.",
+		Long:    planHelp,
 		Example: "  peer plan -f web.yaml\n  peer plan --lose m2\n  peer plan --lose any",
 		Args: func(cmd *cobra.Command, args []string) error {
 			changed := cmd.Flags().Changed

@@ -13,17 +13,22 @@ import (
 // changeSetName matches the name of a change set. To name an object that looks like one, write its kind too.
 var changeSetName = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
+const rollbackHelp = "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
+	"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n" +
+	"It prints which revision is back, and what that has changed.\n\n" +
+	"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
+	"The newer data is set aside; the same command undoes that. The name of a namespace stands for its last such change set.\n\n" +
+	"Such a rollback consumes the snapshots, moves the volumes back to their machines, and runs changed jobs again. It\n" +
+	"waits for each machine with one of the pods or volumes, and resumes after a power cut. Nothing fails over until the\n" +
+	"volumes have been copied again."
+
 // RollbackCommand returns `peer rollback`.
 func RollbackCommand(c *command.Parts) *cobra.Command {
 	var to, note string
 	var withData, agreed bool
 	cmd := &cobra.Command{
 		Use: "rollback OBJ|CHANGESET", Short: "Restore an earlier spec as a new revision",
-		Long: "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
-			"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n" +
-			"It prints which revision is back, and what that has changed.\n\n" +
-			"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
-			"The newer data is set aside; the same command undoes that. The name of a namespace stands for its last such change set.",
+		Long: rollbackHelp,
 		Example: "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2\n" +
 			"  peer rollback shop --with-data",
 		Args:              command.ObjectArgs(1, 1),

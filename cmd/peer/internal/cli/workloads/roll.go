@@ -18,13 +18,18 @@ import (
 	"starling.dev/starling/kinds/deployment"
 )
 
+const rollHelp = "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last\n" +
+	"rolled out to all pods. The percentage is kept, and also applies to later changes. `pause` keeps each pod at the\n" +
+	"revision that it runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable. `retry`\n" +
+	"tries a revision again that has failed.\n\n" +
+	"Pods that are added during a pause get the previous revision, unless they have volumes or the previous rollout was\n" +
+	"unfinished too."
+
 // RollCommand returns `peer roll`.
 func RollCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "roll OBJ PERCENT|pause|abort|retry", Short: "Set how many of a deployment's pods run its newest revision",
-		Long: "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last rolled\n" +
-			"out to all pods. The percentage is kept, and also applies to later changes. `pause` keeps each pod at the revision that it\n" +
-			"runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable.\n`retry` tries a revision again that has failed.",
+		Long:              rollHelp,
 		Example:           "  peer roll web 10%\n  peer roll web 100%\n  peer roll web abort",
 		Args:              command.ExactArgs(2, "a deployment and a percentage"),
 		ValidArgsFunction: c.Complete.RollArgs,
