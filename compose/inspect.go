@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -144,20 +145,37 @@ func (c *inspection) checkNotation(file, path string, n *yaml.Node) {
 	c.note("%s:%d: %s, as in Docker, because YAML doesn't read it as text; put it in quotes to keep it", file, n.Line, change)
 }
 
+// extending is a service or job, which may extend another.
+type extending struct{ Extends any }
+
+func (e extending) file() any {
+	extends, _ := e.Extends.(map[string]any)
+	return extends["file"]
+}
+
+// checkExtends refuses the values at which the loader would panic.
+func checkExtends(section string, entries map[string]extending) error {
+	for name, e := range entries {
+		if _, isText := e.file().(string); !isText && e.file() != nil {
+			return fmt.Errorf("%s.%s.extends.file must be a path", section, name)
+		}
+	}
+	return nil
+}
+
 // references inspects the files that a document includes or extends, and the variables of the included ones.
 func (c *inspection) references(doc *yaml.Node, dir string, variables types.Mapping) error {
 	var top struct {
-		Include  []any
-		Services map[string]struct{ Extends any }
+		Include        []any
+		Services, Jobs map[string]extending
 	}
 	_ = doc.Decode(&top) // the loader reports settings of the wrong type
 
-	for name, service := range top.Services {
-		extends, _ := service.Extends.(map[string]any)
-		if _, isText := extends["file"].(string); !isText && extends["file"] != nil { // the loader would panic
-			return fmt.Errorf("services.%s.extends.file must be a path", name)
-		}
-		for _, path := range c.paths(extends["file"], dir, variables) {
+	if err := cmp.Or(checkExtends("services", top.Services), checkExtends("jobs", top.Jobs)); err != nil {
+		return err
+	}
+	for _, service := range top.Services {
+		for _, path := range c.paths(service.file(), dir, variables) {
 			if err := c.referenced(path, filepath.Dir(path), variables); err != nil {
 				return err
 			}

@@ -193,6 +193,9 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 			place{p, "services." + s.Name}.omit("env_file", "%v", err)
 			continue
 		}
+		if errors.Is(err, computer.ErrNotPasted) && filepath.Clean(f.Path) == pastedEnv {
+			return nil, errors.New(".env was not pasted; paste its text too, or remove the setting")
+		}
 		if err != nil && (bool(f.Required) || !errors.Is(err, fs.ErrNotExist)) {
 			return nil, err
 		}

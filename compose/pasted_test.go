@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -139,6 +140,60 @@ secrets: {s: {environment: DB_PASSWORD}}`
 	}
 	if !maps.EqualFunc(pasted.Objects, read.Objects, maps.Equal[api.Fields, api.Fields]) {
 		t.Errorf("the text gives\n%v\nand the files\n%v", pasted.Objects, read.Objects)
+	}
+}
+
+func TestPastedTextIsRefusedWithARemedy(t *testing.T) {
+	for text, want := range map[string]string{
+		"{a: {image: a, env_file: ./.env}}":                             "paste its text",
+		"{a: {image: a, profiles: [debug]}}":                            "no service is selected",
+		"{a: {image: a, volumes: [./.n8n:/data]}}":                      "a named volume",
+		"{a: {image: a, volumes: [./sql:/docker-entrypoint-initdb.d]}}": "./sql was not pasted",
+		"{a: {image: a, volumes: [./settings:/etc/a.conf]}}":            "./settings was not pasted",
+		"{a: {image: a}}\njobs: {j: {extends: {file: 1, service: a}}}":  "jobs.j.extends.file must be a path",
+	} {
+		if _, err := ReadText(t.Context(), "services: "+text, "", Options{Name: "p"}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestPastedTextTakesNothingFromADeployedProject(t *testing.T) {
+	const text = "name: p\nservices: {a: {image: a, volumes: [./conf:/app/.conf]}}"
+	furnish(t, t.TempDir())
+	if err := os.WriteFile("compose.yaml", []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	pasteOverFiles := func(o Options) error {
+		o.Files = []string{"compose.yaml"}
+		deployed, err := Read(t.Context(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pasted, err := ReadText(t.Context(), text, "", o)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if _, err := pasted.Track(t.Context(), cluster(deployed.Objects), true); err != nil {
+			return err
+		}
+		for key, fields := range deployed.Objects {
+			if !maps.Equal(pasted.Objects[key], fields) {
+				t.Errorf("%s changes from\n%v\nto\n%v", key, fields, pasted.Objects[key])
+			}
+		}
+		return nil
+	}
+
+	if err := pasteOverFiles(Options{}); err == nil || !strings.Contains(err.Error(), "deployment/p/a gets files from ./conf") {
+		t.Errorf("with files: %v", err)
+	}
+	if err := pasteOverFiles(adopting(&Adoption{})); err != nil {
+		t.Errorf("after a takeover: %v", err)
+	}
+	if err := cmp.Or(os.Remove("conf/a"), pasteOverFiles(Options{})); err != nil {
+		t.Errorf("with an empty directory: %v", err)
 	}
 }
 

@@ -81,7 +81,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
-	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c)); err != nil {
+	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c)); err != nil {
 		return nil, err
 	}
 	return gone, cmp.Or(p.keepImages(ctx, c), p.keepJobs(ctx, c), p.keepVolumes(ctx, c),

@@ -67,6 +67,8 @@ type Project struct {
 	beside   []api.Spec // see [Options.Beside]
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
+	// unread maps the names of the volumes that stand for directories of pasted text to their paths in the project.
+	unread map[string]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
 	superseded map[api.Key]api.Key
 	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
@@ -175,6 +177,7 @@ type conversion struct {
 func newConversion(from computer.Access) *conversion {
 	project := &Project{
 		Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}, labelled: map[api.Key][]string{},
+		unread: map[string]string{},
 	}
 	return &conversion{
 		Project: project, computer: from, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},

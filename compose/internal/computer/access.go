@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNotPasted is the answer for every file that pasted text names, whether the computer has it or not.
-var ErrNotPasted = errors.New("was not pasted, and pasted text reads no file of this computer")
+var ErrNotPasted = errors.New("was not pasted")
 
 // Access reads the computer, or else only some texts. The zero value reads nothing.
 type Access struct {
