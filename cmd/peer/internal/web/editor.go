@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -76,7 +77,7 @@ func (e editor) translate(ctx context.Context, c *change) (Translation, error) {
 		return Translation{Edits: []*apiv1.Edit{patch}, Locate: client.AsError}, nil
 	}
 
-	t, err := e.cfg.Program.Translate(ctx, c.Input)
+	t, err := e.cfg.Program.Translate(ctx, c.Input, cmp.Or(c.Key.GetNamespace(), e.cfg.Namespace))
 	switch {
 	case err != nil:
 		return t, err

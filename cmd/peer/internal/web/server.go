@@ -21,7 +21,8 @@ type Program interface {
 	// Spec returns an object's spec as YAML, and the change that it is based on.
 	Spec(ctx context.Context, key api.Key) (text, base string, err error)
 	// Translate returns the edits that an input means. It reads no file or variable of this computer.
-	Translate(ctx context.Context, in Input) (Translation, error)
+	// Specs that name no namespace get the given one.
+	Translate(ctx context.Context, in Input, namespace string) (Translation, error)
 }
 
 // Config configures a [Server]. All fields but Context are required.

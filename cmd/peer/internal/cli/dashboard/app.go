@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -49,12 +50,19 @@ func translateApp(app web.App, machines []*apiv1.Object) (web.Translation, error
 		t.Omitted = []string{defaultsField + ": a peer is too old for Docker's defaults; run `peer upgrade`"}
 	}
 
-	passwords, secretName := api.Fields{}, app.Name+"-variables"
-	for _, name := range pod.PlainPasswords(deployment) {
-		at := api.Child(envField, name)
-		passwords[api.Child(secret.Values, name)] = deployment[at]
-		deployment[at] = api.Str("${secret/" + secretName + ":" + name + "}")
-		t.Notes = append(t.Notes, fmt.Sprintf("%s looks like a password, so the secret %s keeps its value", name, secretName))
+	variables, err := parseVariables(app.Variables)
+	if err != nil {
+		return t, err
+	}
+	for name, value := range variables {
+		deployment[api.Child(envField, name)] = api.Str(value)
+	}
+	t.Notes = literalNotes(variables)
+
+	passwords := movePasswords(deployment, secretOf(app))
+	if names := passwords.Keys(secret.Values); len(names) > 0 {
+		t.Notes = append(t.Notes, fmt.Sprintf("the secret %s keeps the values that look like passwords: %s",
+			secretOf(app), strings.Join(names, ", ")))
 	}
 
 	create("Deployment", app.Name, deployment)
@@ -62,10 +70,13 @@ func translateApp(app web.App, machines []*apiv1.Object) (web.Translation, error
 		create("Site", app.Name, siteOf(app))
 	}
 	if len(passwords) > 0 {
-		create("Secret", secretName, passwords)
+		create("Secret", secretOf(app), passwords)
 	}
 	return t, nil
 }
+
+// secretOf returns the name of the secret with an app's passwords.
+func secretOf(app web.App) string { return app.Name + "-variables" }
 
 func deploymentOf(app web.App) (api.Fields, error) {
 	f := api.Fields{imageField: api.Str(app.Image)}
@@ -83,19 +94,7 @@ func deploymentOf(app web.App) (api.Fields, error) {
 	}
 	if app.Volume != "" {
 		f["spec.volumes.data.type"] = api.Str("directory")
-		f[volumeField+".path"] = api.Str(app.Volume)
-	}
-
-	for i, line := range strings.Split(app.Variables, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		name, value, found := strings.Cut(line, "=")
-		if !found || name == "" || strings.ContainsAny(name, " \t") {
-			return nil, fmt.Errorf("line %d of the variables is not of the form NAME=VALUE", i+1)
-		}
-		f[api.Child(envField, name)] = api.Str(value)
+		f[volumeField+".path"] = api.Str(path.Clean(app.Volume))
 	}
 	return f, nil
 }
@@ -118,8 +117,8 @@ func inFormWords(err error) error {
 		return err
 	}
 	for i, problem := range said.Problems {
-		for path, label := range formLabels {
-			if strings.HasPrefix(problem.Path, path) {
+		for field, label := range formLabels {
+			if strings.HasPrefix(problem.Path, field) {
 				said.Problems[i].Path = label
 			}
 		}

@@ -15,7 +15,7 @@ import (
 func TestTheFormCreatesValidObjectsAndOverwritesNone(t *testing.T) {
 	const password = "pa$$=word"
 	for want, app := range map[string]web.App{
-		"deployment/a":        {Port: 5432, Volume: "/data", Variables: "# none\n\nDB_PASSWORD=${secret/db:password}\nAPI_KEY="},
+		"deployment/a":        {Port: 5432, Volume: "/data/", Variables: "# none\n\nDB_PASSWORD=${secret/db:password}\nAPI_KEY="},
 		"deployment/a site/a": {Port: 80, Host: "*"},
 		"deployment/p/a site/p/a secret/p/a-variables": {
 			Project: "p", Port: 80, Host: "A.example.com", Email: "ada@example.com", Variables: "A=b\r\nDB_PASSWORD=" + password,
@@ -63,6 +63,52 @@ func TestTheFormLeavesOutDockersDefaultsForAnOlderPeer(t *testing.T) {
 		got, err := translateApp(web.App{Name: "a", Image: "a"}, machines)
 		if err != nil || api.Fields(got.Edits[0].GetFields()).Has(defaultsField) != want || (len(got.Omitted) == 0) != want {
 			t.Errorf("with %v: %v, %v, %v", machines, got.Edits, got.Omitted, err)
+		}
+	}
+}
+
+func TestTheFormReadsVariablesAsPeopleWriteThem(t *testing.T) {
+	for text, c := range map[string]struct{ value, note string }{
+		`A="x y"`:                     {value: "x y"},
+		`A='"x"'`:                     {value: `"x"`},
+		`A="x" and "y"`:               {value: `"x" and "y"`},
+		"\ufeffA=1\rB=2":              {value: "1"},
+		"A=pa$$word#1":                {value: "pa$$word#1"},
+		"A=${B}/x":                    {"${B}/x", "is not replaced"},
+		"A=$B\nB=1":                   {"$B", "is not replaced"},
+		"A=1 # one":                   {"1 # one", "from # on"},
+		"A=db://a:${config/a:b}@db/x": {value: "db://a:${config/a:b}@db/x"},
+
+		"A=ada:a-long-password@db\nPASSWORD='a-long-password'": {"${secret/a-variables:A}", "A, PASSWORD"},
+	} {
+		got, err := translateApp(web.App{Name: "a", Image: "a", Variables: text}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		value, notes := api.Fields(got.Edits[0].GetFields()).String(envField+".A"), strings.Join(got.Notes, "\n")
+		if value != c.value || !strings.Contains(notes, c.note) || (notes == "") != (c.note == "") {
+			t.Errorf("%q gives %q, with the notes %q", text, value, notes)
+		}
+	}
+}
+
+func TestTheFormReusesOnlyASiteThatServesNothingElse(t *testing.T) {
+	key := func(kind string) api.Key { return api.Key{Kind: kind, Namespace: "p", Name: "a"} }
+	own, other := api.Str("a:http"), api.Str("b:http")
+	for name, objects := range map[string]existing{
+		"left over":     {key("Site"): {"spec.to": own}},
+		"another app":   {key("Site"): {"spec.to": other}},
+		"another route": {key("Site"): {"spec.to": own, "spec.routes.b.path": api.Str("/b"), "spec.routes.b.to": other}},
+		"a service":     {key("Site"): {"spec.to": own}, key("Service"): {}},
+	} {
+		got, err := translateApp(web.App{Project: "p", Name: "a", Image: "a", Port: 80, Host: "a.example.com"}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		objects.reuseLeftovers(&got)
+		if !got.Edits[0].GetMustNotExist() || got.Edits[1].GetMustNotExist() == (name == "left over") {
+			t.Errorf("%s: %v", name, got.Edits)
 		}
 	}
 }

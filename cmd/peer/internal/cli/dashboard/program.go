@@ -34,22 +34,36 @@ func (p dashboardProgram) Spec(ctx context.Context, key api.Key) (spec, base str
 }
 
 // Translate implements [web.Program].
-func (p dashboardProgram) Translate(ctx context.Context, in web.Input) (t web.Translation, err error) {
+func (p dashboardProgram) Translate(ctx context.Context, in web.Input, namespace string) (t web.Translation, err error) {
 	switch {
 	case in.App != nil:
-		machines, err := p.c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
-		if err != nil {
-			return t, err
-		}
-		return translateApp(*in.App, machines.GetObjects())
+		return p.translateForm(ctx, *in.App)
 	case in.Compose != nil:
 		return p.translateCompose(ctx, *in.Compose)
 	case compose.Is([]byte(in.Text)):
 		return t, errors.New(`this is a Compose file; paste it under "New", "Compose file"`)
 	}
 
-	t.Edits, t.Locate, err = specs.Parse(ctx, p.c.Fork(nil, io.Discard).Keys, in.Text)
+	t.Edits, t.Locate, err = specs.Parse(ctx, p.c.Fork(nil, io.Discard).Keys, namespace, in.Text)
 	return t, err
+}
+
+func (p dashboardProgram) translateForm(ctx context.Context, app web.App) (web.Translation, error) {
+	machines, err := p.c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	if err != nil {
+		return web.Translation{}, err
+	}
+	t, err := translateApp(app, machines.GetObjects())
+	if err != nil {
+		return t, err
+	}
+
+	objects, err := readExisting(ctx, p.c.Conn.Peer(), t.Edits[0].GetKey().GetNamespace())
+	if err != nil {
+		return t, err
+	}
+	objects.reuseLeftovers(&t)
+	return t, nil
 }
 
 func (p dashboardProgram) translateCompose(ctx context.Context, in web.Compose) (web.Translation, error) {

@@ -105,7 +105,7 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 			files = append(files, f)
 		}
 	}
-	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(ctx, c.Keys, files) })
+	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(ctx, c.Keys, c.Keys.NamespaceOfNames(), files) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -173,7 +173,7 @@ func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Ca
 	return known
 }
 
-func parseFiles(ctx context.Context, keys *command.Resolver, files []rawFile) (specs []specFile, err error) {
+func parseFiles(ctx context.Context, keys *command.Resolver, namespace string, files []rawFile) (specs []specFile, err error) {
 	kinds := kindsFor(ctx, keys, files)
 	definedIn := map[api.Key]string{}
 	for _, f := range files {
@@ -183,7 +183,7 @@ func parseFiles(ctx context.Context, keys *command.Resolver, files []rawFile) (s
 		}
 
 		for _, p := range parsed {
-			if p.Key, err = place(keys, kinds, p); err != nil {
+			if p.Key, err = place(keys, kinds, namespace, p); err != nil {
 				return nil, fmt.Errorf("%s: %w", f.shown, err)
 			}
 			if other, twice := definedIn[p.Key]; twice {

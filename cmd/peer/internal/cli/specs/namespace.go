@@ -9,10 +9,10 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 )
 
-// place returns the key of a spec. One that names no namespace gets that of -n, or of the context or token.
-func place(keys *command.Resolver, kinds *api.Catalog, spec api.Spec) (api.Key, error) {
+// place returns the key of a spec. One that names no namespace gets the given one.
+func place(keys *command.Resolver, kinds *api.Catalog, namespace string, spec api.Spec) (api.Key, error) {
 	if spec.OmitsNamespace() {
-		spec.Key.Namespace = keys.NamespaceOfNames()
+		spec.Key.Namespace = namespace
 		moveDependencies(kinds, spec)
 	}
 	return spec.Key, keys.CheckGiven(spec.Key)

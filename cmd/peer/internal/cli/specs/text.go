@@ -23,8 +23,9 @@ func Text(ctx context.Context, conn *command.Connection, key api.Key) (spec, bas
 }
 
 // Parse returns the edits that apply a text, and a function that adds places in that text to a peer's error.
-func Parse(ctx context.Context, keys *command.Resolver, spec string) ([]*apiv1.Edit, func(error) error, error) {
+// Specs that name no namespace get the given one.
+func Parse(ctx context.Context, keys *command.Resolver, namespace, spec string) ([]*apiv1.Edit, func(error) error, error) {
 	files := []rawFile{{"spec", []byte(spec)}}
-	specs, err := parseFiles(ctx, keys, files)
+	specs, err := parseFiles(ctx, keys, namespace, files)
 	return applyEdits(specs), func(err error) error { return located(err, specs) }, err
 }

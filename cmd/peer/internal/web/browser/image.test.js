@@ -1,7 +1,7 @@
 // From an empty cluster to a served page, with the form. The tests run in order. The user's default namespace is team.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { auditLooks, useBrowser } from "./browser.js";
+import { audit, auditLooks, useBrowser } from "./browser.js";
 import { personAt } from "./person.js";
 
 const open = useBrowser();
@@ -22,6 +22,7 @@ test("an image becomes a served page without YAML", async (t) => {
   await auditLooks(page, "new image");
   await plan("Create site/hello");
   assert.ok(!(await dialog.textContent()).includes(password));
+  await sees("(a secret value)", dialog);
   await auditLooks(page, "plan of an image");
   await agree();
 
@@ -102,4 +103,40 @@ test("a secret's new value reaches the app, and does not stay in the browser", a
 
   await click("link", "Apps");
   await visit(url, value);
+});
+
+test("a deleted app shows its leftovers, and the form uses them again", async (t) => {
+  const page = await open(t);
+  const { dialog, click, sees, fill, plan, agree, visit } = personAt(page);
+  await click("link", "Apps");
+  await click("link", "hello");
+  await click("button", "Delete");
+  await agree();
+  for (const key of ["site/hello", "secret/hello-variables", "volume/hello-0-data"]) await sees(key, page.getByRole("table"));
+  await audit(page, "leftovers");
+
+  await click("link", "Apps");
+  await click("link", "New");
+  await fill({
+    Image: "localhost/hello:1", Project: "default", Port: "8080", "Host name": "again.example.com", Volume: "/data",
+    Variables: `DB_PASSWORD="${password}"\nGREETING=back with ${password}`,
+  });
+  await plan("Change site/hello");
+  await sees("continues with the data in volume/hello-0-data", dialog);
+  assert.ok(!(await dialog.textContent()).includes(password));
+  await agree();
+  await visit(/^http:\/\/again\.example\.com/, `back with ${password}`);
+});
+
+test("a Compose file and specs without a project go to the user's namespace", async (t) => {
+  const { click, fill, plan } = personAt(await open(t));
+  await click("link", "New");
+  await click("link", "Compose file");
+  await fill({ "compose.yaml": "services: {web: {image: web}}" });
+  await plan("Create deployment/team/web");
+  await click("button", "Cancel");
+
+  await click("link", "Specs");
+  await fill({ "Spec as YAML": "{kind: Config, name: levels, spec: {values: {a: b}}}" });
+  await plan("Create config/team/levels");
 });

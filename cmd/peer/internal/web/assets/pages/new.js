@@ -44,7 +44,7 @@ export function NewObjects({ tab }) {
   /** @type {[string, string, Children][]} */
   const tabs = [
     ["image", "Image", html`<${ImageForm} project=${project} onApplied=${show} />`],
-    ["compose", "Compose file", html`<${ComposeForm} onApplied=${show} />`],
+    ["compose", "Compose file", html`<${ComposeForm} project=${project} onApplied=${show} />`],
     ["secret", "Secret", html`<${SecretForm} project=${project} />`],
     ["specs", "Specs", html`<${TextEditor} title="Specs" current=${{ text: example(project) }} onApplied=${show} />
       <p class="muted"><code>peer explain deployment</code> lists the fields.</p>`],

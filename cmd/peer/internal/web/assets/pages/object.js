@@ -10,6 +10,7 @@ import { Editor } from "../panels/editor.js";
 import { Lifecycle } from "../panels/graph.js";
 import { History } from "../panels/history.js";
 import { Backups, Certificate, Copies, PodsHere, Routes, Runs } from "../panels/kinds.js";
+import { Leftovers } from "../panels/leftovers.js";
 import { Logs } from "../panels/logs.js";
 import { groupsOf, Pods } from "../panels/pods.js";
 import { Values } from "../panels/secrets.js";
@@ -123,6 +124,7 @@ function Missing({ target }) {
   const command = { title: `Restore ${keyText(target)}`, args: ["rollback", keyText(target)], effect: "It gets its last spec again." };
   return html`<${Heading} title=${target.name} above=${target.kind}><${CommandButton} command=${command}>Undo its deletion<//><//>
     <${Empty} title="${keyText(target)} does not exist" />
+    ${target.kind === "Deployment" && html`<${Leftovers} app=${target} />`}
     <${History} target=${target} rev="" />`;
 }
 

@@ -31,7 +31,7 @@ export function ImageForm({ project, onApplied }) {
     ${certifiable && html`<${Field} label="Email for HTTPS" type="email" wide ...${bind("email")}
       hint="Gets a certificate from Let's Encrypt, and accepts its terms. Without it, the app has HTTP only." />`}
     <${Field} label="Variables" rows=${3} wrap="off" ...${bind("variables")}
-      hint="NAME=value on each line, without quotes. Those that look like passwords go into a secret." />
+      hint="NAME=value on each line. Those that look like passwords go into a secret." />
     <${Field} label="Volume" wide ...${bind("volume")}
       hint="A directory of the container whose data is kept, such as /data. Each replica has its own." />
   <//>`;
@@ -40,15 +40,23 @@ export function ImageForm({ project, onApplied }) {
 /** @param {string} text */
 const listOf = (text) => text.split(/[\s,]+/).filter(Boolean);
 
-/** @param {Pick<Props, "onApplied">} props */
-export function ComposeForm({ onApplied }) {
+/** @type {(text: string, env: string) => boolean} */
+const namesProject = (text, env) => /^["']?name["']?\s*:/m.test(text) || /^[^#\n]*COMPOSE_PROJECT_NAME\s*=/m.test(env);
+
+/** @param {Props} props */
+export function ComposeForm({ project, onApplied }) {
   const [values, bind] = useForm("compose", { text: "", env: "", project: "", without: "", profiles: "" });
   const [prune, setPrune] = useState(false);
-  const compose = { ...values, without: listOf(values.without), profiles: listOf(values.profiles), prune };
+  // Without a default of the user's, each file needs a name, or one project would replace the other.
+  const suggested = project === "default" || namesProject(values.text, values.env) ? "" : project;
+  const compose = {
+    ...values, project: values.project || suggested, without: listOf(values.without), profiles: listOf(values.profiles), prune,
+  };
 
   const note = html`No file or variable of this computer is read. To build images or mount files, run <code>peer deploy</code>.`;
   return html`<${PlanForm} label="Compose file" change=${{ compose }} onApplied=${onApplied} note=${note}>
-    <${Field} label="Project" wide ...${bind("project")} hint="Required unless the file has a name. A project that exists is updated." />
+    <${Field} label="Project" wide placeholder=${suggested} ...${bind("project")}
+      hint="Such as shop, unless the file has a name. A project that exists is updated, so give each file its own." />
     <${Field} label="compose.yaml" rows=${13} wrap="off" required ...${bind("text")} />
     <${Field} label=".env" rows=${4} wrap="off" ...${bind("env")} hint="Passwords go into a secret. Missing ones are generated." />
     <details class="wide">

@@ -44,7 +44,8 @@ const byKind = {
  */
 export function Actions({ of, all }) {
   const actions = byKind[of.key.kind]?.(of) ?? [];
-  if (all && of.key.kind !== "Machine") actions.push({ label: "Delete", args: ["delete", keyText(of.key)], danger: true });
+  const effect = of.key.kind === "Deployment" ? "Its pods end. Its sites, secrets and volumes stay until you delete them too." : undefined;
+  if (all && of.key.kind !== "Machine") actions.push({ label: "Delete", args: ["delete", keyText(of.key)], effect, danger: true });
 
   return actions.map(({ label, ...command }) => html`
     <${CommandButton} key=${label} command=${{ ...command, title: `${label}: ${keyText(of.key)}` }}>${label}<//>`);

@@ -1,12 +1,13 @@
 import { html } from "../core/html.js";
 
 /**
- * Returns the lines of a field's value. A text with several lines is shown as such.
+ * Returns the lines of a field's value. A text with several lines is shown as such, and the handle of a secret value is not shown.
  * @param {string} json
  * @returns {string[]}
  */
 function linesOf(json) {
   if (!json) return [];
+  if (/^"sealed-[0-9a-f]{32}"$/.test(json)) return ["(a secret value)"];
   return json.startsWith('"') && json.includes("\\n") ? JSON.parse(json).split("\n") : [json];
 }
 

@@ -15,7 +15,7 @@ import { answered, Failed, Sentence } from "./notes.js";
  */
 
 /** A plan with more objects than this folds the fields of the new ones. */
-const mostUnfolded = 3;
+const mostUnfolded = 4;
 
 /** @type {Record<string, [Tone, string]>} */
 const verbs = { created: ["good", "Create"], changed: ["warning", "Change"], deleted: ["critical", "Delete"] };
