@@ -90,7 +90,8 @@ func emptyVolumes(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	}
 
 	for _, need := range created {
-		if d.Live(need.Key) != nil {
+		restores := func(e lifecycle.Edited) bool { return e.Undo && e.Key == need.Key } // with the data that was kept
+		if d.Live(need.Key) != nil || slices.ContainsFunc(d.Edits, restores) {
 			continue
 		}
 		var unused []string

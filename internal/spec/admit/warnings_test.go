@@ -62,6 +62,8 @@ func TestEditsThatPartAProgramFromItsData(t *testing.T) {
 	}
 	revived := editOf(t, `{kind: Deployment, name: web, spec: {containers: {app: {image: web}}}}`)
 	revived.Undo = true
+	restored := editOf(t, `{kind: Volume, name: old-data, spec: {}}`)
+	restored.Undo = true
 
 	for name, c := range map[string]struct {
 		edits []peer.Edit
@@ -89,7 +91,8 @@ func TestEditsThatPartAProgramFromItsData(t *testing.T) {
 			editOf(t, `{kind: Pod, name: web, namespace: shop, spec: {dependsOn: [job/migrate], containers: {app: {image: web}}}}`),
 		}, "if you mean job/shop/migrate"},
 
-		"deleted, rolled back": {[]peer.Edit{revived}, "gets a new address"},
+		"a volume, rolled back": {[]peer.Edit{deleted, restored}, "nothing mounts"},
+		"deleted, rolled back":  {[]peer.Edit{revived}, "gets a new address"},
 	} {
 		got := Warnings(cluster, c.edits, func(api.Key) (int64, bool) { return 0, false }, nil)
 		got = slices.DeleteFunc(got, func(w string) bool { return strings.Contains(w, "ADMIN_PASS looks like a password") })
