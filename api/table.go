@@ -136,6 +136,9 @@ type Table struct {
 	Extend func(c *Catalog, name string, f Fields) *Catalog
 }
 
+// IsWorkload reports whether the kind's objects are pods, or keep pods running.
+func (k Table) IsWorkload() bool { return k.HasContainers || k.Children != "" }
+
 // Definition is what an object can add to the cluster.
 type Definition string
 

@@ -59,5 +59,8 @@ func wanted(e *apiv1.Event, req *apiv1.EventsRequest, authors api.Authors) bool 
 	if e.GetTimeMs() < req.GetSinceMs() || !authors.Has(api.LoopAuthor+e.GetLoop()) {
 		return false
 	}
+	if key.Namespace != "" && key.Namespace != e.GetKey().GetNamespace() {
+		return false
+	}
 	return (key.Name == "" || key == wire.KeyOf(e.GetKey())) && (req.GetLoop() == "" || req.GetLoop() == e.GetLoop())
 }

@@ -76,7 +76,7 @@ func (r *historyRead) begin(c *peer.Core) int {
 		}
 		r.keys = slices.DeleteFunc(slices.Clone(c.Keys()), isOutside)
 	}
-	r.trials = present.RecentTrials(c)
+	r.trials = present.Trials{}
 	return len(r.keys)
 }
 

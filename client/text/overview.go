@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
 )
 
 // Overview prints one line per object, and a summary.
@@ -57,7 +58,7 @@ func notable(list []*apiv1.ObjectState) []*apiv1.ObjectState {
 		troubled[o.GetObject().GetId()] = !isWell(o)
 	}
 	return slices.DeleteFunc(slices.Clone(list), func(o *apiv1.ObjectState) bool {
-		if !hasContainers(o) {
+		if !kinds.Catalog().Table(o.GetObject().GetKey().GetKind()).IsWorkload() {
 			return isWell(o)
 		}
 		parent := client.ParentID(o.GetObject())
@@ -67,10 +68,6 @@ func notable(list []*apiv1.ObjectState) []*apiv1.ObjectState {
 
 func isWell(o *apiv1.ObjectState) bool {
 	return o.GetObject().GetVerdict() == "converged" && !isTrouble(o.GetSeverity())
-}
-
-func hasContainers(o *apiv1.ObjectState) bool {
-	return len(api.Fields(o.GetObject().GetFields()).Keys("spec.containers")) > 0
 }
 
 // stateTable prints a row for each object. On a terminal, the last column takes at most one more line.

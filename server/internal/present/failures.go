@@ -9,23 +9,29 @@ import (
 )
 
 // Trials holds the recent results in which deployments have judged their revisions, the oldest first.
-type Trials map[api.Key][]replica.Happened
+// The zero value reads them when they are first needed, since that copies all events.
+type Trials struct {
+	byKey map[api.Key][]replica.Happened
+}
 
-// RecentTrials returns the trials among the events that a peer keeps.
-func RecentTrials(c *peer.Core) Trials {
-	trials := Trials{}
+func (t *Trials) of(c *peer.Core, key api.Key) []replica.Happened {
+	if t.byKey != nil {
+		return t.byKey[key]
+	}
+
+	t.byKey = map[api.Key][]replica.Happened{}
 	events, _ := c.Events(0)
 	for _, h := range events {
 		if api.Fields(h.Register.Outputs).Has("status.trial.id") {
-			trials[h.Key] = append(trials[h.Key], h)
+			t.byKey[h.Key] = append(t.byKey[h.Key], h)
 		}
 	}
-	return trials
+	return t.byKey[key]
 }
 
 // Failures returns the failed revisions of an object. A deployment's status has only the last one; earlier ones are known as long
 // as their events are.
-func (t Trials) Failures(c *peer.Core, key api.Key) Failures {
+func (t *Trials) Failures(c *peer.Core, key api.Key) Failures {
 	if c.Catalog().Table(key.Kind).Children == "" {
 		return nil
 	}
@@ -35,7 +41,7 @@ func (t Trials) Failures(c *peer.Core, key api.Key) Failures {
 	}
 
 	failed := Failures{}
-	for _, h := range t[key] {
+	for _, h := range t.of(c, key) {
 		if h.HLC >= seen.Folded.Began() { // and not of an earlier deployment of this name
 			failed.update(h.Register.Outputs)
 		}

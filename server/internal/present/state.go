@@ -24,7 +24,7 @@ func stateOf(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
 		return convergedState(s, sum)
 	case !namesStep && s.Eval.Verdict != lifecycle.Progressing: // the kind has its own words, such as "rolled back"
 		return phase
-	case isApp(s):
+	case s.Kind.Table.IsWorkload():
 		return unsettledState(s, sum, podFails)
 	case namesStep && s.Eval.Verdict == lifecycle.Progressing:
 		return string(s.Eval.Verdict)

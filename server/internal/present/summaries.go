@@ -23,15 +23,14 @@ const (
 
 // Apps returns the summaries of the deployments, jobs and single pods among some objects.
 func Apps(e *explain.Explainer, urls *URLs, all []engine.Seen) []*apiv1.Summary {
-	return summaries(e, urls, slices.DeleteFunc(slices.Clone(all), func(s engine.Seen) bool { return !isApp(s) }), maxNamedPods)
+	workloads := slices.DeleteFunc(slices.Clone(all), func(s engine.Seen) bool { return !s.Kind.Table.IsWorkload() })
+	return summaries(e, urls, workloads, maxNamedPods)
 }
 
 // Summary returns the summary of one object, which names all its pods.
 func Summary(e *explain.Explainer, urls *URLs, s engine.Seen, pods []engine.Seen) *apiv1.Summary {
 	return summaries(e, urls, append([]engine.Seen{s}, pods...), math.MaxUint32)[0]
 }
-
-func isApp(s engine.Seen) bool { return s.Kind.Table.HasContainers || s.Kind.Table.Children != "" }
 
 // summaries returns the summaries of some objects, sorted. The pods of a workload are folded into its summary, in groups that
 // name at most maxNamed each.
@@ -94,7 +93,7 @@ func summaryOf(e *explain.Explainer, s engine.Seen) *apiv1.Summary {
 	switch {
 	case table.HoldsValues:
 		o.Fields, o.Status = nil, nil
-	case isApp(s):
+	case table.IsWorkload():
 		out.Wanted = uint32(api.Fields(o.Status).Int("status.replicas"))
 		keep := slices.Concat(table.Columns, scalingFields)
 		for _, name := range api.Fields(o.Fields).Keys("spec.containers") {

@@ -18,7 +18,13 @@ import (
 // URLs finds where clients outside the cluster reach objects. An object's URLs follow from its own namespace and from the
 // machines, so whoever may read the object may read them. Use it only between two turns of the core.
 type URLs struct {
-	core *peer.Core
+	core      *peer.Core
+	namespace string
+
+	// The following fields are nil until an object may have URLs.
+
+	// entrances caches the results of entrance, by namespace.
+	entrances map[string][]netip.Addr
 	// machines names those that answer, this one first.
 	machines []string
 	// byKey holds the URLs of sites, and of the services and deployments to which sites and pools lead.
@@ -32,16 +38,23 @@ type exposedService struct {
 	labels map[string]string
 }
 
-// NewURLs reads the sites and services of a namespace, or with "" of all.
+// NewURLs returns the URLs of a namespace, or with "" of all.
 func NewURLs(c *peer.Core, namespace string) *URLs {
-	u := &URLs{core: c, machines: []string{c.Self().Name}, byKey: map[api.Key][]string{}, services: map[string][]exposedService{}}
+	return &URLs{core: c, namespace: namespace}
+}
+
+// read reads the machines, sites and services.
+func (u *URLs) read() {
+	c := u.core
+	u.entrances, u.byKey, u.services = map[string][]netip.Addr{}, map[api.Key][]string{}, map[string][]exposedService{}
+	u.machines = []string{c.Self().Name}
 	for _, m := range c.Members() {
 		if m.Alive && m.Name != c.Self().Name {
 			u.machines = append(u.machines, m.Name)
 		}
 	}
 
-	within := func(o lifecycle.Outline) bool { return namespace == "" || o.Key.Namespace == namespace }
+	within := func(o lifecycle.Outline) bool { return u.namespace == "" || o.Key.Namespace == u.namespace }
 	for o := range lifecycle.Find(c.Cluster(nil), "Site", within) {
 		if !o.Deleted && !site.IsInternal(o.Fields) {
 			u.addSite(o)
@@ -52,11 +65,17 @@ func NewURLs(c *peer.Core, namespace string) *URLs {
 			u.addService(o)
 		}
 	}
-	return u
 }
 
 // Of returns an object's URLs: those of sites, of pools, and of host ports. Entries without a scheme come last.
 func (u *URLs) Of(o *lifecycle.Object) []string {
+	if o.Key.Namespace == "" {
+		return nil
+	}
+	if u.byKey == nil {
+		u.read()
+	}
+
 	all := slices.Clone(u.byKey[o.Key])
 	if kind := u.core.Catalog().Table(o.Key.Kind); kind.HasContainers || (kind.Children != "" && !kind.RunsToEnd) {
 		for _, s := range u.services[o.Key.Namespace] {
@@ -210,14 +229,20 @@ func (u *URLs) placed(o *lifecycle.Object) []netip.Addr {
 
 // entrance returns the address of one machine that serves a namespace, if there is any.
 func (u *URLs) entrance(namespace string) []netip.Addr {
+	if found, ok := u.entrances[namespace]; ok {
+		return found
+	}
+
 	cluster := u.core.Cluster(nil)
 	allowed := selector.Of(cluster, namespace)
+	var found []netip.Addr
 	for _, name := range u.machines {
-		if found := u.addressOf(name); len(found) > 0 && allowed.SharesSecrets(cluster, name) {
-			return found
+		if len(found) == 0 && allowed.SharesSecrets(cluster, name) {
+			found = u.addressOf(name)
 		}
 	}
-	return nil
+	u.entrances[namespace] = found
+	return found
 }
 
 // addressOf returns the address of a machine, or none if it is silent.
