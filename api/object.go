@@ -21,6 +21,11 @@ func (k Key) String() string {
 	return kind + "/" + k.Namespace + "/" + k.Name
 }
 
+// ConfiguresCluster reports whether a config or secret is one from which all machines take their settings.
+func ConfiguresCluster(k Key) bool {
+	return k.Namespace == DefaultNamespace && (k.Name == "registries" || k.Name == "log-shipping")
+}
+
 // Compare orders keys by kind, namespace and name.
 func (k Key) Compare(o Key) int {
 	if c := strings.Compare(k.Kind, o.Kind); c != 0 {

@@ -141,6 +141,9 @@ func TestUsers(t *testing.T) {
 
 	added := c.ask(t, 2, "", "user", "add", "alice", "--key", alice.publicKey())
 	says(t, added.String(), "exit code 0", "stu1-", "user/alice added", "recovery key")
+	if !strings.HasPrefix(added.out, "stu1-") {
+		t.Error("a pipe gets more than the recovery key")
+	}
 	until(t, "the root key is gone", func() bool {
 		_, err := os.Stat(filepath.Join(lab.DataDir, labName, "1/data/root.key"))
 		return os.IsNotExist(err)
@@ -149,8 +152,12 @@ func TestUsers(t *testing.T) {
 	refuses(t, c.laptop(t, "ed25519").run(t, "", "login "+first), "none of your SSH keys")
 	alice.works(t, "", "login "+first, "logged in as alice", "is remembered")
 	alice.works(t, "", "login", "logged in as alice")
+	elsewhere := c.laptop(t, "ed25519")
+	elsewhere.works(t, "", "login "+first+" --key "+strings.TrimSuffix(alice.publicKey(), ".pub"))
+	elsewhere.works(t, "", "login", "logged in as alice")
 	alice.works(t, "", "user ls", "alice *", "admin", "root@m2", "recovery", "token")
 	bob := alice.add(t, "bob", "--role operator --namespace shop")
+	refuses(t, bob.run(t, "", "get deploy"), "in namespace default")
 
 	t.Run("an operator works in a namespace", func(t *testing.T) { operatorWorks(t, alice, bob) })
 	t.Run("other namespaces are closed", func(t *testing.T) { namespacesAreClosed(t, alice, bob) })

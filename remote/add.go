@@ -105,7 +105,8 @@ func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *c
 			return err
 		}
 		if c, ok := all.Named[name]; ok && !in.Member && c.Login == "" && !slices.Contains(c.Hosts, h) {
-			all.Named[name] = Context{Cluster: c.Cluster, Hosts: append(c.Hosts, h)}
+			c.Hosts = append(c.Hosts, h)
+			all.Named[name] = c
 			if err := all.Save(); err != nil {
 				return err
 			}

@@ -29,6 +29,8 @@ type Context struct {
 	Hosts   []Host `json:"hosts"`
 	// Login is the secret from `peer login`. A context that has one has no hosts.
 	Login string `json:"login,omitempty"`
+	// KeyFile is the SSH key that renews the login. If it is empty, the usual keys are tried.
+	KeyFile string `json:"keyFile,omitempty"`
 	// Namespace is the namespace of commands without -n. It may be empty.
 	Namespace string `json:"namespace,omitempty"`
 }

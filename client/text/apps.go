@@ -15,7 +15,7 @@ import (
 
 // Apps prints the problems, and then a row for each app, by project. If the answer has objects, it ends with their number.
 func (s Style) Apps(status *apiv1.StatusResponse) string {
-	parts := []string{s.problems(status.GetProblems()), s.appTable(status.GetApps())}
+	parts := []string{s.problems(status.GetProblems(), wholeHeadline), s.appTable(status.GetApps())}
 	if all := status.GetObjects(); len(all) > 0 {
 		parts = append(parts, summary(all))
 	}
@@ -29,16 +29,16 @@ func (s Style) appTable(apps []*apiv1.Summary) string {
 
 	keyOf := func(app *apiv1.Summary) api.Key { return client.KeyOf(app.GetObject().GetKey()) }
 	apps = slices.SortedStableFunc(slices.Values(apps), func(a, b *apiv1.Summary) int {
-		return cmp.Or(cmp.Compare(projectPrefix(keyOf(a)), projectPrefix(keyOf(b))), cmp.Compare(keyOf(a).Name, keyOf(b).Name))
+		return cmp.Or(cmp.Compare(s.projectPrefix(keyOf(a)), s.projectPrefix(keyOf(b))), cmp.Compare(keyOf(a).Name, keyOf(b).Name))
 	})
 	namesakes := map[string]int{}
 	for _, app := range apps {
-		namesakes[appName(keyOf(app))]++
+		namesakes[s.appName(keyOf(app))]++
 	}
 
 	rows := [][]string{{"APP", "READY", "STATE", "IMAGE", "URL"}}
 	for _, app := range apps {
-		name := appName(keyOf(app))
+		name := s.appName(keyOf(app))
 		if namesakes[name] > 1 {
 			name = keyOf(app).String()
 		}
@@ -48,10 +48,10 @@ func (s Style) appTable(apps []*apiv1.Summary) string {
 }
 
 // appName returns the name that commands take for an app. A key without a name stands for many single pods.
-func appName(key api.Key) string { return projectPrefix(key) + cmp.Or(key.Name, "(pods)") }
+func (s Style) appName(key api.Key) string { return s.projectPrefix(key) + cmp.Or(key.Name, "(pods)") }
 
-func projectPrefix(key api.Key) string {
-	if key.Namespace == api.DefaultNamespace {
+func (s Style) projectPrefix(key api.Key) string {
+	if key.Namespace == api.DefaultNamespace && !s.NamesDefault {
 		return ""
 	}
 	return key.Namespace + "/"
@@ -110,7 +110,7 @@ func (s Style) podTable(app *apiv1.Summary) string {
 	}
 
 	var rows [][]string
-	prefix := projectPrefix(client.KeyOf(app.GetObject().GetKey()))
+	prefix := s.projectPrefix(client.KeyOf(app.GetObject().GetKey()))
 	for _, g := range app.GetPods() {
 		state := phaseOf(&apiv1.ObjectState{Object: &apiv1.Object{Verdict: g.GetVerdict(), Phase: g.GetPhase()}, Severity: g.GetSeverity()})
 		revision := none

@@ -25,7 +25,10 @@ func (s Style) Cluster(status *apiv1.StatusResponse) string {
 	if slices.ContainsFunc(status.GetProblems(), isLoud) {
 		text += "\n"
 	}
-	return text + s.problems(status.GetProblems())
+	if s.Width == 0 { // scripts may match these lines
+		return text + s.problems(status.GetProblems(), (*apiv1.Finding).GetHeadline)
+	}
+	return text + s.problems(status.GetProblems(), wholeHeadline)
 }
 
 func isLoud(p *apiv1.Problem) bool {
@@ -33,14 +36,14 @@ func isLoud(p *apiv1.Problem) bool {
 }
 
 // problems lists the problems that need a person, and counts those that are silenced.
-func (s Style) problems(problems []*apiv1.Problem) (text string) {
+func (s Style) problems(problems []*apiv1.Problem, headline func(*apiv1.Finding) string) (text string) {
 	var loud, silenced int
 	for _, p := range problems {
 		if p.GetSilenced() {
 			silenced++
 		} else if f := p.GetFinding(); isLoud(p) {
 			loud++
-			text += strings.Replace(s.hanging("", f.GetSeverity(), markedHeadline(f)), f.GetSeverity(), s.severity(f.GetSeverity()), 1)
+			text += strings.Replace(s.hanging("", f.GetSeverity(), headline(f)), f.GetSeverity(), s.severity(f.GetSeverity()), 1)
 			text += s.hanging("  ", "also affected", affectedBy(p))
 		}
 	}
@@ -54,12 +57,19 @@ func (s Style) problems(problems []*apiv1.Problem) (text string) {
 	return text
 }
 
-// markedHeadline returns the headline of a finding, with a mark if it breaks off within its sentence.
-func markedHeadline(f *apiv1.Finding) string {
-	if f.GetHeadline() != "" && strings.Contains(f.GetRule(), f.GetHeadline()+" ") {
-		return f.GetHeadline() + " …"
+// wholeHeadline returns the headline of a finding. If that breaks off within its sentence, it adds the rest, which has the cause.
+func wholeHeadline(f *apiv1.Finding) string {
+	line := f.GetHeadline()
+	rest, _, _ := strings.Cut(strings.TrimSpace(f.GetDetail()), "\n")
+	if last := strings.LastIndex(rest, "; "); last >= 0 && strings.HasSuffix(rest, ":") { // it only announces a quote
+		rest = rest[:last]
 	}
-	return f.GetHeadline()
+
+	breaksOff := strings.HasSuffix(line, ":") || strings.HasSuffix(line, ",") || strings.Contains(f.GetRule(), line+" ")
+	if rest == "" || !breaksOff {
+		return line
+	}
+	return line + " " + rest
 }
 
 // hanging is like [labelled], after a margin. On a terminal, a long text continues on indented lines.

@@ -22,6 +22,8 @@ type Style struct {
 	Width int
 	// Kinds is the catalog of kinds. Nil means the built-in kinds.
 	Kinds *api.Catalog
+	// NamesDefault adds the namespace "default" to the names of apps, for a reader whose bare names mean another one.
+	NamesDefault bool
 }
 
 // Escape sequences of ECMA-48, SGR.

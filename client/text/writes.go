@@ -19,12 +19,6 @@ func (s Style) Applied(a *apiv1.ApplyResponse) string {
 		if o.GetRev() != "" && o.GetResult() != "deleted" {
 			fmt.Fprintf(&b, " (revision %s)", o.GetRev())
 		}
-		if o.GetRestored() != "" {
-			b.WriteString(": restored revision " + o.GetRestored())
-		}
-		if o.GetChanges() != "" {
-			b.WriteString("; " + o.GetChanges())
-		}
 		b.WriteByte('\n')
 	}
 	return b.String()

@@ -12,6 +12,9 @@ import (
 // KindName is the name of the kind.
 const KindName = "Alert"
 
+// Is reports whether a key is that of an alert.
+func Is(key api.Key) bool { return key.Kind == KindName }
+
 // A custom loop of an earlier release may have any name, so this one is an unlikely choice.
 const loop = "alert-sender"
 

@@ -24,7 +24,7 @@ func description(c *peer.Core, scene *lifecycle.Scene, of lifecycle.Subject) str
 	}
 	if table := of.Kind.Table; len(users) > 0 {
 		clauses = append(clauses, "it is used by "+finding.List(users))
-	} else if table.HoldsValues && !table.Sealed && !configuresCluster(of.Object.Key) { // the cluster itself uses some secrets
+	} else if table.HoldsValues && !table.Sealed && !api.ConfiguresCluster(of.Object.Key) { // the cluster itself uses some secrets
 		clauses = append(clauses, "nothing uses it")
 	}
 
@@ -35,9 +35,4 @@ func description(c *peer.Core, scene *lifecycle.Scene, of lifecycle.Subject) str
 		clauses = append(clauses[:maxClauses], "...")
 	}
 	return strings.Join(clauses, "; ")
-}
-
-// configuresCluster reports whether a config or secret is one from which all machines take their settings.
-func configuresCluster(key api.Key) bool {
-	return key.Namespace == api.DefaultNamespace && (key.Name == "registries" || key.Name == "log-shipping")
 }

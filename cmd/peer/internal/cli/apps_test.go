@@ -98,3 +98,21 @@ func TestTheFirstStartOfAnAppIsNoProblem(t *testing.T) {
 	status.View = &apiv1.View{TimeMs: time.Hour.Milliseconds()}
 	f.run(t, "apps").wantOut(t, "1 problem")
 }
+
+func TestAppsNamesTheWholeCause(t *testing.T) {
+	f, status := servingShop()
+	for _, start := range []string{"the probe fails:", "the probe fails in"} {
+		found := &apiv1.Finding{Object: web(), Severity: "critical", Rule: start + " a loop", Headline: start, Detail: "a loop; logs:\nx"}
+		status.Problems = []*apiv1.Problem{{Finding: found}}
+		f.run(t, "apps").wantOut(t, start+" a loop\n")
+		f.run(t, "status").wantOut(t, start+"\n")
+	}
+}
+
+func TestAppsPrintsNamesThatWorkUnderADefaultNamespace(t *testing.T) {
+	f, status := servingShop()
+	status.Apps[0].Object.Key.Namespace = api.DefaultNamespace
+	home := t.TempDir()
+	f.inContext(t, home, "", "context use local -n shop").wantOut(t)
+	f.inContext(t, home, "", "apps -A").wantOut(t, "default/web")
+}

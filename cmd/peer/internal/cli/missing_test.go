@@ -121,12 +121,14 @@ func TestAMistypedNameGetsTheSimilarOne(t *testing.T) {
 		for name, want := range map[string]string{
 			"greter":   "peer: greter does not exist as an app, a pod or a project; did you mean deployment/greeter?",
 			"shop/wbe": `"shop" is neither a kind nor a namespace with objects; did you mean deployment/web?`,
-			"blog":     "note: there is site/blog",
 			"greeted":  "the peer's own words", // which say who deleted it
 			"other":    "peer: other does not exist as an app, a pod or a project",
 		} {
 			f.run(t, command, name).wantErr(t, exit.Error, want)
 		}
+	}
+	for _, command := range []string{"logs", "get"} {
+		f.run(t, command, "blog").wantErr(t, exit.Error, "note: there is site/blog")
 	}
 	f.run(t, "logs", "greter", "--all").wantErr(t, exit.Error, "did you mean deployment/greeter?")
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"maps"
 	"regexp"
 	"strings"
 	"testing"
@@ -71,7 +72,13 @@ func TestTheNamespaceFlagPlacesNames(t *testing.T) {
 // inContext runs a command line in the context local of a home directory, whose peer is the fake.
 func (f *fake) inContext(t *testing.T, home, input, line string) outcome {
 	t.Helper()
-	env := map[string]string{"HOME": home, client.SocketEnv: f.serve(t)}
+	return f.withEnv(t, map[string]string{"HOME": home}, input, line)
+}
+
+// withEnv runs a command line with the context or token of an environment, but with the fake as its peer.
+func (f *fake) withEnv(t *testing.T, chosen map[string]string, input, line string) outcome {
+	t.Helper()
+	env := map[string]string{client.SocketEnv: f.serve(t)}
 	var out, errs buffer
 	c := quiet(func(name string) string { return env[name] })
 	c.Term.In, c.Term.Out, c.Term.Errs, c.Clock.Now = strings.NewReader(input), &out, &errs, time.Now
@@ -79,6 +86,7 @@ func (f *fake) inContext(t *testing.T, home, input, line string) outcome {
 
 	c.Conn.Peer()
 	delete(env, client.SocketEnv) // the client stays, and the context applies
+	maps.Copy(env, chosen)
 	if rest, ok := strings.CutPrefix(line, "button: "); ok {
 		c, line = c.Fork(c.Term.In, &out), rest
 	}
@@ -86,22 +94,26 @@ func (f *fake) inContext(t *testing.T, home, input, line string) outcome {
 	return outcome{code, out.String(), errs.String()}
 }
 
-func TestADefaultNamespaceMovesNoPrintedName(t *testing.T) {
+func TestADefaultNamespacePlacesNames(t *testing.T) {
 	var got *apiv1.ApplyRequest
 	f, home := having(taker(&got), "pod/web pod/shop/web pod/blog/web config/c machine/m1", ""), t.TempDir()
 	f.inContext(t, home, "", "context use local -n shop").wantOut(t, "NAMESPACE", "shop")
 
 	const spec = "{kind: Config, name: c, spec: {values: {a: b}}}"
-	exported := f.inContext(t, home, "", "get config/c -o yaml").out
+	exported := f.inContext(t, home, "", "get config/default/c -o yaml").out
 	for _, c := range []struct{ line, input, want string }{
 		{"delete web", "", "pod/shop/web"},
 		{"delete pod web", "", "pod/shop/web"},
 		{"delete web -n blog", "", "pod/blog/web"},
 		{"delete blog/web", "", "pod/blog/web"},
-		{"delete pod/web", "", "pod/web"},
+		{"delete pod/default/web", "", "pod/web"},
+		{"delete pod/web -n shop", "", "pod/shop/web"},
+		{"delete pod web -n default", "", "pod/web"},
+		{"secret rm registries", "", "secret/registries"},
+		{"apply -f -", strings.Replace(spec, "name: c", "name: registries", 1), "config/registries"},
 		{"button: delete web", "", "pod/web"},
 		{"secret rm db", "", "secret/shop/db"},
-		{"secret rm secret/db", "", "secret/db"},
+		{"secret rm secret/db", "", "secret/shop/db"},
 		{"apply -f -", spec, "config/shop/c"},
 		{"delete -f - -n blog", spec, "config/blog/c"},
 		{"apply -f -", exported, "config/c"},
@@ -111,6 +123,7 @@ func TestADefaultNamespaceMovesNoPrintedName(t *testing.T) {
 			t.Errorf("%+v changes %s", c, editedKeys(got))
 		}
 	}
+	f.inContext(t, home, spec, "apply -f -").wantErr(t, exit.OK, "are in shop, your default")
 	f.inContext(t, home, exported, "apply -f - -n blog").wantErr(t, exit.Error, "but -n names blog")
 
 	if o := f.inContext(t, home, "", "get pods -o name"); o.out != "pod/shop/web\n" {
@@ -138,7 +151,7 @@ func TestAProjectIsAName(t *testing.T) {
 		}
 	}
 
-	f.run(t, "get", "ns", "-o", "name").wantOut(t, "namespace/blog\nnamespace/default\nnamespace/shop\n")
+	f.run(t, "get", "ns").wantOut(t, "blog", "default", "shop")
 	f.run(t, "job", "ls", "-o", "name").wantOut(t, "job/shop/migrate")
 	f.run(t, "switch", "shop", "deleted").wantErr(t, exit.Error, "can only be stopped and started")
 	f.run(t, "delete", "shop").wantErr(t, exit.Error, "shop is a project")

@@ -26,7 +26,8 @@ no leader. Any manager accepts any command. A member runs pods, but can't change
   peer logs NAME    read the output of an app
 
 A NAME is an app (web), a project (shop), or an app of a project (shop/web, or web -n shop). A project is a
-namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME.
+namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME. status, why, history and events also take its
+bare name, if nothing else has that.
 
 Each peer answers from its own copy of the cluster, and names the machines that it can't reach on standard error.
 Tables fit a terminal; pipes and -o wide get whole values. TERM=dumb turns off colours and progress lines.
@@ -42,6 +43,7 @@ func rootCommand(c *command.Parts) *cobra.Command {
 			if c.Term.Meter != nil {
 				c.Term.Meter.Show(activityOf(cmd, args))
 			}
+			c.Term.NamesDefault = c.Keys.Default() != ""
 			_, err := c.Conn.SocketPath()
 			return cmp.Or(err, checkNamespaceFlags(c.Keys, cmd))
 		},

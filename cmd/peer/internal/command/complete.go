@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/kinds"
@@ -44,9 +45,13 @@ func (c *Completer) Objects(cmd *cobra.Command, args []string, begun string) ([]
 	var words []string
 	namespace := c.keys.NamespaceOfNames()
 	for _, k := range c.objectNames(cmd, "") {
-		words = append(words, client.KeyOf(k).String())
+		name := client.KeyOf(k).String()
+		if namespace != api.DefaultNamespace {
+			name = FullName(client.KeyOf(k))
+		}
+		words = append(words, name)
 		table := kinds.Catalog().Table(k.GetKind())
-		if (table.HasContainers || table.Children != "") && k.GetNamespace() == namespace && begun != "" {
+		if table.IsWorkload() && k.GetNamespace() == namespace && begun != "" {
 			words = append(words, k.GetName())
 		}
 	}

@@ -113,15 +113,15 @@ func (c *Connection) Credential() (*login.Credential, error) {
 	return &credential, nil
 }
 
-// defaultNamespace returns the default namespace of the context or token, or "". A command that another one has started has
-// none, since no person has typed its names.
-func (c *Connection) defaultNamespace() string {
+// defaultNamespaces returns the default namespaces of the context and of the token. Each may be "". A command that another one
+// has started has none, since no person has typed its names.
+func (c *Connection) defaultNamespaces() (ofContext, ofToken string) {
 	if c.inherited != "" {
-		return ""
+		return "", ""
 	}
 	_, on, _ := c.Context()           // the first call to the peer reports the error
 	token, _ := login.Parse(on.Login) // likewise; a context over SSH has none
-	return cmp.Or(on.Namespace, token.Namespace)
+	return on.Namespace, token.Namespace
 }
 
 // replaceLogin changes the stored login of a context, unless another command has done so. A token in the environment stays as it is.

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/kinds"
 )
@@ -17,11 +16,13 @@ type Resolver struct {
 	conn *Connection
 	term *terminal.Terminal // gets hints
 
-	kinds *api.Catalog // nil until the peer was asked for it
+	kinds *api.Catalog        // nil until the peer was asked for it
+	keys  []api.Key           // of all objects, for hints; likewise
+	hosts map[api.Key]hosting // the results of sharedPod
 
 	given      string // the value of -n
 	everywhere bool   // -A
-	// unmatched is the pod that ParseKey last returned for a bare name that no workload has. It may be zero.
+	// unmatched is the last result of ParseKey, if that was for a bare name that no workload has. Otherwise it is zero.
 	unmatched api.Key
 }
 
@@ -67,17 +68,22 @@ func (r *Resolver) kindOrCounterpart(ctx context.Context, word string) (api.Tabl
 // ParseKey parses the key of an object of any kind. It also accepts other systems' words for kinds. Without a kind, it is a
 // pod, deployment or job.
 func (r *Resolver) ParseKey(ctx context.Context, s string) (api.Key, error) {
+	return r.parseKey(ctx, s, r.exists)
+}
+
+func (r *Resolver) parseKey(ctx context.Context, s string, counts presence) (api.Key, error) {
+	r.unmatched = api.Key{}
 	word, rest, hasSlash := strings.Cut(s, "/")
 	if !hasSlash {
 		return r.parseBare(ctx, s)
 	}
 	if _, err := kinds.Catalog().ParseKey(s); err == nil {
-		return r.parseWithKind(kinds.Catalog(), s)
+		return r.parseWithKind(ctx, kinds.Catalog(), s, counts)
 	}
 
 	all := r.Known(ctx)
 	if _, known := all.KindByName(word); known {
-		return r.parseWithKind(all, s)
+		return r.parseWithKind(ctx, all, s, counts)
 	}
 	if word == "ns" && rest != "" { // a namespace may have had this name before it stood for a kind
 		if key, ok := r.workload(ctx, api.Key{Namespace: word, Name: rest}); ok {
@@ -85,7 +91,7 @@ func (r *Resolver) ParseKey(ctx context.Context, s string) (api.Key, error) {
 		}
 	}
 	if k, ok, _ := all.Counterpart(word); ok {
-		return r.parseWithKind(all, k.Name+"/"+rest)
+		return r.parseWithKind(ctx, all, k.Name+"/"+rest, counts)
 	}
 	if key, err := all.ParseKey("pod/" + s); err == nil {
 		if key, ok := r.workload(ctx, key); ok {
@@ -124,17 +130,17 @@ var WorkloadKinds = []string{"Pod", "Deployment", "Job"}
 // missingWorkload returns the error for a name that its namespace lacks. It returns nil if the first word was
 // probably meant as a kind.
 func (r *Resolver) missingWorkload(ctx context.Context, key api.Key) error {
-	got, _ := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Namespace: key.Namespace}) // without an answer, the caller reports the kind
-	if len(got.GetObjects()) == 0 {
+	objects, _ := r.ObjectsIn(ctx, key.Namespace) // without an answer, the caller reports the kind
+	if len(objects) == 0 {
 		return r.misspeltNamespace(ctx, key)
 	}
 
-	if host, container := r.sharedPod(ctx, key); container != "" {
-		return api.Errorf(api.NotFound, "the service %s is no object of its own, but runs in %s; change it in its Compose file", key.Name, host)
+	if err := r.guestError(ctx, key); err != nil {
+		return err
 	}
 
 	var names []string
-	for _, o := range got.GetObjects() {
+	for _, o := range objects {
 		if slices.Contains(WorkloadKinds, o.GetKey().GetKind()) {
 			names = append(names, o.GetKey().GetName())
 		}
@@ -150,7 +156,7 @@ func (r *Resolver) workload(ctx context.Context, key api.Key) (api.Key, bool) {
 	var found []api.Key
 	for _, kind := range WorkloadKinds {
 		candidate := api.Key{Kind: kind, Namespace: fromCompose(key.Namespace), Name: fromCompose(name)}
-		if _, err := r.conn.GetOne(ctx, client.KeyTo(candidate)); err == nil {
+		if r.exists(ctx, candidate) {
 			found = append(found, candidate)
 		}
 	}
@@ -170,9 +176,8 @@ func fromCompose(name string) string { return strings.ReplaceAll(name, "_", "-")
 
 // hintAtNamesakes names the objects of other namespaces or kinds that have the name of a key.
 func (r *Resolver) hintAtNamesakes(ctx context.Context, key api.Key) {
-	got, _ := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Name: key.Name}) // there may be none
-	for _, o := range got.GetObjects() {
-		if other := client.KeyOf(o.GetKey()); other.Namespace != key.Namespace && other.Namespace != "" {
+	for _, other := range r.keysNamed(ctx, key.Name) {
+		if other.Namespace != key.Namespace && other.Namespace != "" {
 			r.term.Say("note: another namespace has %s", other)
 		} else if !slices.Contains(WorkloadKinds, other.Kind) {
 			r.term.Say("note: there is %s; write it with its kind", other)

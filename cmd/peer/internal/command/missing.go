@@ -12,11 +12,33 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-// PastObject is like oneObject, but a name without a kind may also be that of a deleted pod, deployment or job.
+// presence reports whether an object counts when a name is resolved. One that the user may not see never does.
+type presence func(context.Context, api.Key) bool
+
+// exists is the presence of live objects.
+func (r *Resolver) exists(ctx context.Context, key api.Key) bool {
+	_, err := r.conn.GetOne(ctx, client.KeyTo(key))
+	return err == nil
+}
+
+// hasExisted is the presence of live and deleted objects. In doubt, it reports true, since it guards against changing another object.
+func (r *Resolver) hasExisted(ctx context.Context, key api.Key) bool {
+	_, err := r.conn.Peer().History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key)})
+	return !client.Is(err, api.NotFound) && !client.Is(err, api.Forbidden)
+}
+
+// anyWorkload reports whether a pod, deployment or job with a key's namespace and name counts.
+func anyWorkload(ctx context.Context, key api.Key, counts presence) bool {
+	return slices.ContainsFunc(WorkloadKinds, func(kind string) bool {
+		return counts(ctx, api.Key{Kind: kind, Namespace: fromCompose(key.Namespace), Name: fromCompose(key.Name)})
+	})
+}
+
+// PastObject is like OneObject, but a name without a kind may also be that of a deleted pod, deployment or job.
 func (r *Resolver) PastObject(ctx context.Context, args []string) (*apiv1.Key, error) {
 	key, ok := r.WithoutKind(ctx, args)
 	if !ok {
-		return r.OneObject(ctx, args)
+		return r.oneObject(ctx, args, r.hasExisted)
 	}
 
 	if existing, ok := r.workload(ctx, key); ok {
@@ -40,8 +62,8 @@ func (r *Resolver) WithoutKind(ctx context.Context, args []string) (api.Key, boo
 	}
 
 	all := kinds.Catalog()
-	key, err := r.parseWithKind(all, r.fullName(all.Table("Pod"), args[0]))
-	return key, err == nil
+	key, err := all.ParseKey(r.qualify(all.Table("Pod"), args[0]))
+	return key, err == nil && r.CheckGiven(key) == nil
 }
 
 // DeletedWorkload returns the pod, deployment or job with the key's namespace and name that was changed last.
@@ -67,7 +89,15 @@ func (r *Resolver) NeverExisted(ctx context.Context, key *apiv1.Key) bool {
 
 // allKeys returns the keys of all objects, or none if the peer doesn't answer.
 func (r *Resolver) allKeys(ctx context.Context) []api.Key {
-	got, _ := r.conn.Peer().Get(ctx, &apiv1.GetRequest{}) // they only serve for hints
+	if r.keys == nil {
+		r.keys = r.keysNamed(ctx, "")
+	}
+	return slices.Clone(r.keys)
+}
+
+// keysNamed returns the keys of the objects with a name, or with "" of all. They only serve for hints, so it ignores errors.
+func (r *Resolver) keysNamed(ctx context.Context, name string) []api.Key {
+	got, _ := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Name: name, Paths: []string{TargetField}}) // any one path keeps the answer small
 	var keys []api.Key
 	for _, o := range got.GetObjects() {
 		keys = append(keys, client.KeyOf(o.GetKey()))
@@ -136,7 +166,7 @@ func (r *Resolver) Mistyped(ctx context.Context, key *apiv1.Key) error {
 	}
 
 	missing := client.KeyOf(key)
-	if _, err := r.conn.GetOne(ctx, key); err == nil {
+	if r.exists(ctx, missing) {
 		return nil
 	}
 	if hint := r.DidYouMean(ctx, missing); hint != "" {

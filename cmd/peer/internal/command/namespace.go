@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,23 +21,29 @@ func (r *Resolver) AddNamespaceFlag(cmd *cobra.Command) {
 
 // AddAllNamespacesFlag gives -A to a command that lists objects.
 func (r *Resolver) AddAllNamespacesFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&r.everywhere, "all-namespaces", "A", false, "all namespaces, even if the context or token has a default")
+	cmd.Flags().BoolVarP(&r.everywhere, "all-namespaces", "A", false, "all namespaces, even if the context has a default")
 }
 
 // GivenNamespace returns the value of -n, or "".
 func (r *Resolver) GivenNamespace() string { return r.given }
 
-// Namespace returns the namespace from -n, or else the default of the context or token. Without either, and with -A, it
-// returns "": lists then cover all namespaces, and names are in the namespace "default".
+// Namespace returns the namespace that lists cover: that of -n, or else of the context. Without either, and with -A, it returns
+// "" for all. A token's default does not count: the peer filters its lists anyway, and it may read objects outside namespaces.
 func (r *Resolver) Namespace() string {
 	if r.given != "" || r.everywhere {
 		return r.given
 	}
-	return r.conn.defaultNamespace()
+	ofContext, _ := r.conn.defaultNamespaces()
+	return ofContext
 }
 
-// HasDefault reports whether the context or token has a default namespace.
-func (r *Resolver) HasDefault() bool { return r.conn.defaultNamespace() != "" }
+// Default returns the default namespace of the context or token. It returns "" if there is none, or if that is "default".
+func (r *Resolver) Default() string {
+	if namespace := cmp.Or(r.conn.defaultNamespaces()); namespace != api.DefaultNamespace {
+		return namespace
+	}
+	return ""
+}
 
 // Outside returns a function that reports whether an item of a list is outside a namespace. None is outside of "".
 func Outside[T interface{ GetKey() *apiv1.Key }](namespace string) func(T) bool {
@@ -52,7 +59,25 @@ func (r *Resolver) NamespaceOf(kind api.Table) string {
 }
 
 // NamespaceOfNames returns the namespace of a bare name. It is never empty.
-func (r *Resolver) NamespaceOfNames() string { return cmp.Or(r.Namespace(), api.DefaultNamespace) }
+func (r *Resolver) NamespaceOfNames() string {
+	_, ofToken := r.conn.defaultNamespaces()
+	return cmp.Or(r.Namespace(), ofToken, api.DefaultNamespace)
+}
+
+// Place gives a namespace to a key that was written without one. Only -n moves the cluster's settings, which have no effect elsewhere.
+func (r *Resolver) Place(key api.Key, namespace string) api.Key {
+	key.Namespace = api.DefaultNamespace
+	isSetting := kinds.Catalog().Table(key.Kind).HoldsValues && api.ConfiguresCluster(key)
+	if r.given != "" || !isSetting {
+		key.Namespace = namespace
+	}
+	return key
+}
+
+// FullName returns the name of an object that means the same under any default namespace.
+func FullName(key api.Key) string {
+	return path.Join(strings.ToLower(key.Kind), key.Namespace, key.Name)
+}
 
 // CheckNamespace fails if a flag's value can't be the name of a namespace.
 func CheckNamespace(flag, name string) error {
@@ -83,33 +108,42 @@ func (r *Resolver) CheckGiven(key api.Key) error {
 	return nil
 }
 
-// parseWithKind parses KIND/NAME or KIND/NAMESPACE/NAME. Only -n moves KIND/NAME out of the namespace "default". The default
-// of a context does not, because messages name objects in that form, and people paste them.
-func (r *Resolver) parseWithKind(all *api.Catalog, s string) (api.Key, error) {
-	key, err := all.ParseKey(s)
-	if err != nil || key.Namespace == "" || r.given == "" {
-		return key, err
+// parseWithKind parses KIND/NAME or KIND/NAMESPACE/NAME. Under a default namespace, it refuses a KIND/NAME that may mean two
+// objects: messages name those of the namespace "default" in that form, and people paste them.
+func (r *Resolver) parseWithKind(ctx context.Context, all *api.Catalog, s string, counts presence) (api.Key, error) {
+	written, err := all.ParseKey(s)
+	if err != nil || written.Namespace == "" {
+		return written, err
 	}
 	if strings.Count(s, "/") == 2 {
-		return key, r.CheckGiven(key)
+		return written, r.CheckGiven(written)
 	}
 
-	key.Namespace = r.given
+	key, other := r.Place(written, r.NamespaceOfNames()), written
+	if key == written {
+		other.Namespace = r.NamespaceOfNames()
+	}
+	other.Name, _, _ = strings.Cut(other.Name, "@")
+	if r.given == "" && other.Namespace != key.Namespace && counts(ctx, other) {
+		return key, fmt.Errorf("%s is ambiguous, since your default namespace is %s; write %s or %s",
+			written, r.Default(), FullName(key), FullName(other))
+	}
 	return key, nil
 }
 
-// fullName puts the kind before NAME or NAMESPACE/NAME, and the chosen namespace before a bare name.
-func (r *Resolver) fullName(kind api.Table, name string) string {
-	if namespace := r.NamespaceOf(kind); namespace != "" && !strings.Contains(name, "/") {
-		name = namespace + "/" + name
+// qualify puts the kind before NAME or NAMESPACE/NAME, and the chosen namespace before a bare name.
+func (r *Resolver) qualify(kind api.Table, name string) string {
+	key := r.Place(api.Key{Kind: kind.Name, Name: name}, r.NamespaceOfNames())
+	if !kind.Namespaced || strings.Contains(name, "/") {
+		key.Namespace = ""
 	}
-	return strings.ToLower(kind.Name) + "/" + name
+	return key.String()
 }
 
 // OfKind parses the argument of a command for one built-in kind: NAME or NAMESPACE/NAME, with or without that kind.
 func (r *Resolver) OfKind(ctx context.Context, kind, name string) (*apiv1.Key, error) {
 	if !strings.HasPrefix(name, strings.ToLower(kind)+"/") {
-		name = r.fullName(kinds.Catalog().Table(kind), name)
+		name = r.qualify(kinds.Catalog().Table(kind), name)
 	}
 	return r.OneObject(ctx, []string{name})
 }

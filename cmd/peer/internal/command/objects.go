@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,43 +15,12 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-// OneObject parses the arguments of commands that take one object: OBJ, or KIND NAME. A Compose service that runs in
-// the pod of another stands for their deployment.
+// OneObject parses the arguments of commands that take one object: OBJ, or KIND NAME.
 func (r *Resolver) OneObject(ctx context.Context, args []string) (*apiv1.Key, error) {
-	key, err := r.ExactObject(ctx, args)
-	if shared, own := r.hostOf(ctx, args, key, err); own != "" {
-		r.term.Say("note: %s shares its pod with other services; this is %s", args[0], shared)
-		return client.KeyTo(shared), nil
-	}
-	return key, err
+	return r.oneObject(ctx, args, r.exists)
 }
 
-// hostOf takes the result of ExactObject. If that found nothing for a name without a kind, it returns the deployment in
-// which a Compose service of the name runs, and its container. Otherwise, the container is "".
-func (r *Resolver) hostOf(ctx context.Context, args []string, key *apiv1.Key, err error) (host api.Key, container string) {
-	if err == nil && client.KeyOf(key) != r.unmatched {
-		return host, ""
-	}
-	service, ok := r.WithoutKind(ctx, args)
-	if !ok {
-		return host, ""
-	}
-
-	host, container = r.sharedPod(ctx, service)
-	if container != "" {
-		r.unmatched = api.Key{}
-	}
-	return host, container
-}
-
-// sharedPod is [compose.SharedPod] for the service with the namespace and name of a key.
-func (r *Resolver) sharedPod(ctx context.Context, key api.Key) (host api.Key, container string) {
-	service := api.Key{Kind: "Deployment", Namespace: fromCompose(key.Namespace), Name: fromCompose(key.Name)}
-	return compose.SharedPod(ctx, r.conn.Peer(), service)
-}
-
-// ExactObject is like OneObject, but a Compose service never stands for the deployment of another.
-func (r *Resolver) ExactObject(ctx context.Context, args []string) (*apiv1.Key, error) {
+func (r *Resolver) oneObject(ctx context.Context, args []string, counts presence) (*apiv1.Key, error) {
 	if len(args) > 1 {
 		named := r.WithKind(ctx, args)
 		if len(named) > 1 {
@@ -60,14 +28,14 @@ func (r *Resolver) ExactObject(ctx context.Context, args []string) (*apiv1.Key, 
 		}
 		args = named
 	}
-	key, err := r.ParseKey(ctx, args[0])
+	key, err := r.parseKey(ctx, args[0], counts)
 	if err != nil {
 		return nil, err
 	}
 	return client.KeyTo(key), nil
 }
 
-// OnePod is like oneObject, but for a deployment it returns one of its pods, if possible a ready one. For a Compose
+// OnePod is like OneObject, but for a deployment it returns one of its pods, if possible a ready one. For a Compose
 // service that shares a pod, it also chooses the container, unless that is set.
 func (r *Resolver) OnePod(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
 	key, err := r.OneWorkload(ctx, args, container)
@@ -85,10 +53,15 @@ func (r *Resolver) OnePod(ctx context.Context, args []string, container *string)
 	return pod, nil
 }
 
-// OneWorkload is like oneObject, but also chooses the container of a Compose service that shares a deployment.
+// OneWorkload is like OneObject, but also chooses the container of a Compose service that shares a deployment.
 func (r *Resolver) OneWorkload(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
-	key, err := r.ExactObject(ctx, args)
-	shared, own := r.hostOf(ctx, args, key, err)
+	shared, own := r.hostOf(ctx, args)
+	if own != "" {
+		*container = cmp.Or(*container, own)
+		return client.KeyTo(shared), nil
+	}
+
+	key, err := r.OneObject(ctx, args)
 	if kinds.Catalog().Table(key.GetKind()).Children != "" {
 		shared, own = compose.SharedPod(ctx, r.conn.Peer(), client.KeyOf(key))
 	}
@@ -99,7 +72,7 @@ func (r *Resolver) OneWorkload(ctx context.Context, args []string, container *st
 	return client.KeyTo(shared), nil
 }
 
-// AnyObject is like oneObject, but without arguments its key has no name, which means all objects of [Resolver.Namespace].
+// AnyObject is like OneObject, but without arguments its key has no name, which means all objects of [Resolver.Namespace].
 func (r *Resolver) AnyObject(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) == 0 {
 		return &apiv1.Key{Namespace: r.Namespace()}, nil
@@ -107,7 +80,7 @@ func (r *Resolver) AnyObject(ctx context.Context, args []string) (*apiv1.Key, er
 	return r.OneObject(ctx, args)
 }
 
-// SomeObjects is like anyObject, but also accepts a kind, which means all objects of that kind.
+// SomeObjects is like AnyObject, but also accepts a kind, which means all objects of that kind.
 func (r *Resolver) SomeObjects(ctx context.Context, args []string) (*apiv1.Key, error) {
 	if len(args) == 1 {
 		k, ok := r.Kind(ctx, args[0])
@@ -124,10 +97,7 @@ func (r *Resolver) SomeObjects(ctx context.Context, args []string) (*apiv1.Key, 
 // IsTaken reports whether a kind or a workload has a name. They take precedence over the words of other systems.
 func (r *Resolver) IsTaken(ctx context.Context, name string) bool {
 	_, isKind := r.Kind(ctx, name)
-	return isKind || slices.ContainsFunc(WorkloadKinds, func(kind string) bool {
-		_, err := r.conn.GetOne(ctx, &apiv1.Key{Kind: kind, Namespace: r.NamespaceOfNames(), Name: name})
-		return err == nil
-	})
+	return isKind || anyWorkload(ctx, api.Key{Namespace: r.NamespaceOfNames(), Name: name}, r.exists)
 }
 
 // WithKind converts KIND NAME..., as other tools write it, to KIND/NAME.... It returns any other arguments unchanged.
@@ -145,7 +115,7 @@ func (r *Resolver) WithKind(ctx context.Context, args []string) []string {
 		if _, ok := r.Kind(ctx, word); full && ok {
 			return args
 		}
-		named = append(named, r.fullName(k, name))
+		named = append(named, r.qualify(k, name))
 	}
 	return named
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/workloads"
 	"starling.dev/starling/cmd/peer/internal/terminal"
@@ -33,7 +34,7 @@ type Parts struct {
 // NewParts returns the parts for one command line. They connect to a peer only when a command needs it.
 func NewParts(build Build, term *terminal.Terminal, env func(string) string, on Computer) *Parts {
 	conn := &Connection{env: env, term: term}
-	keys := &Resolver{conn: conn, term: term}
+	keys := &Resolver{conn: conn, term: term, hosts: map[api.Key]hosting{}}
 	return &Parts{
 		Build: build, Env: env, Clock: term.Clock, Computer: on,
 		Term: term, Conn: conn, Keys: keys, Complete: &Completer{conn: conn, keys: keys},

@@ -25,6 +25,9 @@ func (r *Resolver) ExplainUnmatched(ctx context.Context, err error) error {
 		return err
 	}
 
+	if guest := r.guestError(ctx, key); guest != nil {
+		return guest
+	}
 	return cmp.Or(r.unmatchedError(ctx, key), err)
 }
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 )
 
@@ -68,6 +69,11 @@ func (t *Terminal) PrintMessage(m proto.Message, output string) error {
 // Applied prints the result of a change.
 func (t *Terminal) Applied(a *apiv1.ApplyResponse) {
 	t.Print(t.Style().Applied(a))
+	for _, o := range a.GetOutcomes() {
+		if o.GetRestored() != "" {
+			t.Say("%s: restored revision %s", client.KeyOf(o.GetKey()), strings.TrimSuffix(o.GetRestored()+"; "+o.GetChanges(), "; "))
+		}
+	}
 	t.Note(t.Style().Safety(a))
 	t.Warn(a.GetWarnings())
 	t.View(a.GetView())

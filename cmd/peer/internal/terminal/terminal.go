@@ -26,6 +26,7 @@ type Terminal struct {
 	// Redrawn says that a live view shows the notes below the answer, and cuts the answer first. Timeless says that it only compares
 	// the answer with the last, so the times of observations are left out.
 	Redrawn, Timeless bool
+	NamesDefault      bool // see [text.Style]
 
 	Clock Clock        // for ages
 	Kinds *api.Catalog // for the columns of custom kinds; nil until the resolver has asked the peer
@@ -48,7 +49,7 @@ func Columns() int {
 
 // Style returns the style in which answers are printed.
 func (t *Terminal) Style() text.Style {
-	style := text.Style{Now: t.Clock.Now(), Color: t.Color, Kinds: t.Kinds}
+	style := text.Style{Now: t.Clock.Now(), Color: t.Color, Kinds: t.Kinds, NamesDefault: t.NamesDefault}
 	if !t.wide {
 		style.Width = t.Width
 	}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -52,9 +51,11 @@ func ContextCommand(c *command.Parts) *cobra.Command {
 
 const defaultNamespaceHelp = `Choose the current context. With -n, also give it a default namespace.
 
-The default applies to bare names such as web, to lists, and to specs that name no namespace. It does not apply to
-KIND/NAME, so a name that you copy from a message always means the same object. Nor does it rename a Compose project,
-or make "peer secret" look elsewhere for the cluster's secrets registries and log-shipping.`
+The default applies to names such as web and deployment/web, to lists, and to specs that name no namespace. Messages
+write the objects of the namespace "default" as KIND/NAME, so that form is refused if such an object exists; for
+rollback and history, also if it has existed. To stop or restore another project as a whole, write namespace/NAME.
+
+The default does not rename a Compose project, or move the cluster's configs and secrets registries and log-shipping.`
 
 // contextCommand returns a command that edits the contexts, unless edit is nil, and lists them.
 func contextCommand(c *command.Parts, use string, least int, edit func(context.Context, *remote.Contexts, []string) error) *cobra.Command {
@@ -68,7 +69,10 @@ func contextCommand(c *command.Parts, use string, least int, edit func(context.C
 		}
 
 		if edit != nil {
-			if err := cmp.Or(edit(cmd.Context(), all, args), setDefaultNamespace(cmd, all)); err != nil {
+			if err := edit(cmd.Context(), all, args); err != nil {
+				return err
+			}
+			if err := setDefaultNamespace(cmd, all); err != nil {
 				return err
 			}
 			if err := all.Save(); err != nil {

@@ -26,7 +26,7 @@ func ForwardCommand(c *command.Parts) *cobra.Command {
 		Args:              command.ExactArgs(2, "a pod and its ports"),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := c.Keys.OneObject(cmd.Context(), args[:1])
+			key, err := c.Keys.OneObject(cmd.Context(), c.Keys.OrHost(cmd.Context(), args[:1]))
 			if err != nil {
 				return err
 			}

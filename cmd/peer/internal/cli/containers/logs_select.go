@@ -20,6 +20,9 @@ import (
 
 // run finds out whose output the arguments ask for, and prints it.
 func (r *logReader) run(ctx context.Context, args []string) (err error) {
+	if r.c.Keys.IsTokenProject(args) {
+		return r.printNamespace(ctx, args[0])
+	}
 	if namespace := r.c.Keys.Namespace(); len(args) == 0 && namespace != "" {
 		return r.printNamespace(ctx, namespace)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/client/secrets"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/internal/logs"
 )
 
 const importHelp = `Set the values of a .env or htpasswd file.
@@ -36,7 +35,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 			case len(args) > want, cmd.Name() == "set" && strings.Contains(args[1], "="):
 				return fmt.Errorf("write %s; a value is never an argument", cmd.UseLine())
 			}
-			key, err := c.Keys.OfKind(cmd.Context(), "Secret", secretName(args[0]))
+			key, err := c.Keys.OfKind(cmd.Context(), "Secret", args[0])
 			if err != nil {
 				return err
 			}
@@ -68,12 +67,4 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 		func(s secrets.Secret, ctx context.Context, _ string) error { return s.Check(ctx) }).Long = checkHelp
 	cmd.AddCommand(removeCommand(c, "Secret", "Erase a secret and all its values permanently", "  peer secret rm db"))
 	return cmd
-}
-
-// secretName adds the kind to the names of the cluster's own secrets, so that a default namespace does not move them.
-func secretName(name string) string {
-	if name == "registries" || name == logs.Shipping {
-		return "secret/" + name
-	}
-	return name
 }

@@ -64,7 +64,7 @@ func analyzeObject(ctx context.Context, c *command.Parts, args []string, a analy
 	if err != nil {
 		return err
 	}
-	key, err := c.Keys.OneObject(ctx, args)
+	key, err := c.Keys.OneObject(ctx, c.Keys.OrHost(ctx, args))
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,7 @@ package inspect
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,7 +42,7 @@ func AppsCommand(c *command.Parts) *cobra.Command {
 		Example: "  peer apps\n  peer apps shop -w\n  peer apps -o json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			project, err := projectOf(c.Keys, args)
+			project, err := c.Keys.OnlyProject(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -62,22 +60,6 @@ func AppsCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep the view up to date, until interrupted")
 	c.Term.TableFlag(cmd, &output)
 	return cmd
-}
-
-// projectOf returns the project that the argument, -n or the context names, or "" for all.
-func projectOf(keys *command.Resolver, args []string) (string, error) {
-	if len(args) == 0 {
-		return keys.Namespace(), nil
-	}
-
-	project := strings.TrimPrefix(args[0], "namespace/")
-	if strings.Contains(project, "/") {
-		return "", fmt.Errorf("%s is no project; for one app, run `peer status %[1]s`", project)
-	}
-	if given := keys.GivenNamespace(); given != "" && given != project {
-		return "", fmt.Errorf("the project is %s, but -n names %s; leave one of them out", project, given)
-	}
-	return project, command.CheckNamespace("the project", project)
 }
 
 // projectStatus asks for the status of one namespace, or of all. It leaves out the problems of machines that don't affect it.

@@ -29,7 +29,7 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := eventsKey(cmd.Context(), c.Keys, args)
+			key, err := eventsKey(cmd.Context(), c.Keys, args, follow)
 			if err != nil {
 				return err
 			}
@@ -49,7 +49,7 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 			defer events.Close()
 			any := false
 			for events.Receive() {
-				if command.Outside[*apiv1.Event](key.GetNamespace())(events.Msg()) {
+				if command.Outside[*apiv1.Event](key.GetNamespace())(events.Msg()) { // an older peer sends all
 					continue
 				}
 				any = true
@@ -72,11 +72,14 @@ func EventsCommand(c *command.Parts) *cobra.Command {
 }
 
 // eventsKey returns the object that the arguments name. For a project, the key has only a namespace.
-func eventsKey(ctx context.Context, keys *command.Resolver, args []string) (*apiv1.Key, error) {
-	if project, ok := keys.Project(ctx, args); ok {
+func eventsKey(ctx context.Context, keys *command.Resolver, args []string, follow bool) (*apiv1.Key, error) {
+	if project, ok := keys.PastProject(ctx, args); ok {
 		return &apiv1.Key{Namespace: project}, nil
 	}
-	return keys.AnyObject(ctx, args)
+	if follow { // a pod of the name may come
+		return keys.AnyObject(ctx, keys.OrHost(ctx, args))
+	}
+	return keys.AnyObject(ctx, keys.OrNamesake(ctx, args))
 }
 
 func printEvent(t *terminal.Terminal, e *apiv1.Event, output string) error {

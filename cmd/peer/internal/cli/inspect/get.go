@@ -16,13 +16,12 @@ import (
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/selector"
 )
 
-const getHelp = "List the objects of a kind or a project, or print one. `peer get namespaces` lists the projects too; as YAML or JSON,\n" +
-	"it prints only the namespaces that have a spec.\n\n" +
+const getHelp = "List the objects of a kind, or print one. The table of `peer get namespaces` lists the projects too.\n" +
+	"Other tools' words for kinds, such as deploy and svc, list one namespace as they do there, unless you add -A.\n\n" +
 	"The output of -o yaml and -o json can be applied again; the status, and objects that loops created, are then ignored.\n" +
 	"With -o wide, PARENT is the revision that a pod runs, and REV counts its own changes.\n\n" +
 	"A time without a zone is by this computer's clock. --at takes the end of a day or minute, and --since of other\n" +
@@ -35,7 +34,7 @@ func GetCommand(c *command.Parts) *cobra.Command {
 	var follow bool
 	var authors api.Authors
 	cmd := &cobra.Command{
-		Use: "get [KIND|OBJ|PROJECT]", Short: "List and print objects",
+		Use: "get [KIND|OBJ]", Short: "List and print objects",
 		Long:              getHelp,
 		Example:           "  peer get pods -o wide\n  peer get web -o yaml\n  peer get web --at 3\n  peer get pods -w --not-by 'loop:*'",
 		Args:              command.ObjectArgs(0, 2),
@@ -47,6 +46,9 @@ func GetCommand(c *command.Parts) *cobra.Command {
 			req, err := getRequest(cmd.Context(), c.Keys, args)
 			if err != nil {
 				return err
+			}
+			if all, _ := cmd.Flags().GetBool("all-namespaces"); !all && len(args) == 1 {
+				narrowCounterpart(cmd.Context(), c, req, args[0])
 			}
 			if !follow && !authors.Any() {
 				return errors.New("--by and --not-by filter the changes that -w shows; use `peer history` for earlier changes")
@@ -111,7 +113,7 @@ func showObjects(
 	ctx context.Context, c *command.Parts, req *apiv1.GetRequest, got *apiv1.GetResponse, labels []string, output string,
 ) (err error) {
 	isTable, one := output == "" || output == "wide", req.GetName() != ""
-	if selector.Is(api.Key{Kind: req.GetKind()}) && !one && (isTable || output == "name") {
+	if selector.Is(api.Key{Kind: req.GetKind()}) && !one && isTable {
 		if got.Objects, err = withProjects(ctx, c.Conn.Peer(), got.GetObjects()); err != nil {
 			return err
 		}
@@ -124,7 +126,7 @@ func showObjects(
 	if isTable {
 		markAsleep(ctx, c.Conn.Peer(), req, got.GetObjects())
 	}
-	if output == "yaml" && c.Keys.HasDefault() {
+	if output == "yaml" && c.Keys.Default() != "" {
 		c.Term.Print(qualifiedYAML(got.GetObjects(), one))
 		c.Term.View(got.GetView())
 		return nil
@@ -165,15 +167,11 @@ func labelled(list []*apiv1.Object, labels []string) ([]*apiv1.Object, error) {
 	return list, nil
 }
 
-// getRequest parses the arguments: nothing, KIND, PROJECT, OBJ, or KIND NAME.
+// getRequest parses the arguments: nothing, KIND, OBJ, or KIND NAME.
 func getRequest(ctx context.Context, r *command.Resolver, args []string) (*apiv1.GetRequest, error) {
 	req := &apiv1.GetRequest{Namespace: r.Namespace()}
 	if len(args) == 0 || len(args) == 1 && args[0] == "all" { // "all" is a habit from other tools
 		return req, nil
-	}
-	_, isKind, _ := kinds.Catalog().Counterpart(strings.Join(args, " "))
-	if project, ok := r.Project(ctx, args); ok && !isKind {
-		return &apiv1.GetRequest{Namespace: project}, nil
 	}
 	key, err := r.SomeObjects(ctx, args)
 	if conflict := (*command.NamespaceConflict)(nil); errors.As(err, &conflict) { // here, -n has always won

@@ -83,19 +83,10 @@ func historyKey(ctx context.Context, c *command.Parts, args []string, audit bool
 	if name, isUser := strings.CutPrefix(args[0], "user/"); isUser && audit && name != "" {
 		return &apiv1.Key{Kind: "User", Name: name}, nil
 	}
-	if project, ok := c.Keys.Project(ctx, args); ok && !wasWorkload(ctx, c.Keys, args) {
+	if project, ok := c.Keys.PastProject(ctx, args); ok {
 		return &apiv1.Key{Namespace: project}, nil
 	}
-	return c.Keys.PastObject(ctx, args)
-}
-
-// wasWorkload reports whether the arguments name a deleted workload, whose history remains.
-func wasWorkload(ctx context.Context, keys *command.Resolver, args []string) bool {
-	key, ok := keys.WithoutKind(ctx, args)
-	if ok {
-		_, ok = keys.DeletedWorkload(ctx, key)
-	}
-	return ok
+	return c.Keys.PastObject(ctx, c.Keys.OrNamesake(ctx, args))
 }
 
 // ofProject keeps the entries of a namespace; those that loops wrote to pods only with withPods.

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/selector"
 )
 
@@ -53,4 +54,21 @@ func qualifiedYAML(list []*apiv1.Object, one bool) string {
 		documents = append(documents, document)
 	}
 	return strings.Join(documents, "---\n")
+}
+
+// narrowCounterpart limits a list to one namespace if another tool's word has named its kind, since scripts rely on
+// that. It says if other namespaces have more.
+func narrowCounterpart(ctx context.Context, c *command.Parts, req *apiv1.GetRequest, word string) {
+	if req.GetNamespace() != "" || !kinds.Catalog().Table(req.GetKind()).Namespaced {
+		return
+	}
+	if _, isOurs := c.Keys.Kind(ctx, word); isOurs {
+		return
+	}
+
+	req.Namespace = c.Keys.NamespaceOfNames()
+	all, _ := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: req.GetKind(), Paths: []string{command.TargetField}}) // only for the note
+	if slices.ContainsFunc(all.GetObjects(), command.Outside[*apiv1.Object](req.GetNamespace())) {
+		c.Term.Say("note: other namespaces than %s have more; `peer get %s -A` lists all", req.GetNamespace(), word)
+	}
 }

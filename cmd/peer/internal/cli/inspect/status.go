@@ -48,7 +48,7 @@ func StatusCommand(c *command.Parts) *cobra.Command {
 				return cmp.Or(err, byStates(strict, objects))
 			}
 
-			key, err := c.Keys.SomeObjects(cmd.Context(), args)
+			key, err := c.Keys.SomeObjects(cmd.Context(), c.Keys.OrNamesake(cmd.Context(), args))
 			if err != nil {
 				return err
 			}

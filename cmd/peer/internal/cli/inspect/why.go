@@ -42,7 +42,7 @@ func WhyCommand(c *command.Parts) *cobra.Command {
 				return q.explainWorst(ctx, c, cmp.Or(project, c.Keys.Namespace()))
 			}
 
-			key, err := c.Keys.OneObject(ctx, args)
+			key, err := c.Keys.OneObject(ctx, c.Keys.OrNamesake(ctx, args))
 			if err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +26,7 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 		Use: "login [INVITATION] [HOST]", Short: "Log in to a cluster with your SSH key",
 		Long: "Log in over port 7947 of any machine, and make the cluster the current context. Your SSH key signs once.\n" +
 			"The invitation from `peer user add` identifies the cluster. With only a HOST, the cluster that answers there is\n" +
-			"remembered. Without arguments, the current login is renewed. `peer logout` ends it.\n" +
+			"remembered. Without arguments, the current login is renewed, with the same --key. `peer logout` ends it.\n" +
 			"If you reach the machines under another address, add it after the invitation.\n\n" +
 			"For an image registry, pass USER:PASSWORD to `peer secret set registries HOST` instead.",
 		Example: "  peer login m1.example.com\n  peer login",
@@ -42,6 +43,13 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if key != "" {
+				if key, err = filepath.Abs(key); err != nil {
+					return err
+				}
+			} else if len(args) == 0 {
+				key = all.Named[known].KeyFile
+			}
 			signers, err := signersOf(cmd.Context(), c, key, to.Addresses)
 			if err != nil {
 				return err
@@ -51,7 +59,8 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kept, err := all.KeepLogin(cmp.Or(name, known), got.Name, remote.Context{Cluster: got.Cluster, Login: got.Credential.String()})
+			on := remote.Context{Cluster: got.Cluster, Login: got.Credential.String(), KeyFile: key}
+			kept, err := all.KeepLogin(cmp.Or(name, known), got.Name, on)
 			if err != nil {
 				return err
 			}

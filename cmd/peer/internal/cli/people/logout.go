@@ -27,7 +27,10 @@ func LogoutCommand(c *command.Parts) *cobra.Command {
 				return fmt.Errorf("commands use %s, which is no login; `peer context ls` lists the contexts", cmp.Or(name, "a socket"))
 			}
 
-			if err := cmp.Or(all.Remove(name), all.Save()); err != nil {
+			if err := all.Remove(name); err != nil {
+				return err
+			}
+			if err := all.Save(); err != nil {
 				return err
 			}
 			c.Term.Print(fmt.Sprintf("logged out of %s; the current context is %s\n", name, all.Current))

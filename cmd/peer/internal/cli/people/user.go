@@ -103,7 +103,7 @@ func userAddCommand(c *command.Parts) *cobra.Command {
 		Use: "add NAME --key FILE", Short: "Add a person, or give one more keys",
 		Long: "Add a person with public SSH keys, and print the command with which they log in.\n\n" +
 			"The first user is an admin, and turns users on permanently. The command then also prints a recovery key,\n" +
-			"which begins with " + login.RecoveryLabel + ". Send that to nobody.\n\n" + rolesHelp,
+			"which begins with " + login.RecoveryLabel + " on a terminal. Send that to nobody.\n\n" + rolesHelp,
 		Example: "  peer user add alice --key alice.pub\n  peer user add bob --key bob.pub --role operator --namespace shop",
 		Args:    command.ExactArgs(1, "one user"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -199,7 +199,10 @@ func addFirstUser(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserRe
 	c.Term.Say("\n-------- SECRET: store this offline, and send it to nobody --------\n"+
 		"The recovery key is for the day on which no admin can log in. In $%s, it acts as an admin.\n"+
 		"No machine has it, and it is shown only now.\n", command.TokenEnv)
-	c.Term.Print(login.RecoveryLabel + recovery.String() + "\n")
+	if c.Term.Width > 0 { // a script may pass the key to an older program, which rejects the label
+		c.Term.Print(login.RecoveryLabel)
+	}
+	c.Term.Print(recovery.String() + "\n")
 	return err
 }
 
@@ -240,7 +243,7 @@ func sayInvitation(c *command.Parts, got *apiv1.ChangeUserResponse) error {
 const tokenHelp = "" +
 	"Print a token. With it in $" + command.TokenEnv + ", commands need nothing else to reach the cluster. No machine has it.\n" +
 	"A token can't be changed; `peer user remove NAME` ends it early. If it is limited to one namespace, that is its\n" +
-	"default for commands without -n.\n\n" +
+	"default for names and specs. Lists show all that it may read.\n\n" +
 	"Running commands end when the token expires. Commands fail if $PEER_SOCKET is set too.\n\n" +
 	rolesHelp
 

@@ -33,7 +33,7 @@ func WhoamiCommand(c *command.Parts) *cobra.Command {
 			if current != "" {
 				c.Term.Say("context: %s", current)
 			}
-			if namespace := c.Keys.Namespace(); namespace != "" {
+			if namespace := c.Keys.Default(); namespace != "" {
 				c.Term.Say("default namespace: %s", namespace)
 			}
 			return err

@@ -60,7 +60,10 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 			case err != nil:
 				return located(err, specs)
 			case output != "":
-				return cmp.Or(c.Term.PrintMessage(done, output), await(done))
+				if err := c.Term.PrintMessage(done, output); err != nil {
+					return err
+				}
+				return await(done)
 			}
 			c.Term.Applied(done)
 			if err := await(done); err != nil {

@@ -75,6 +75,11 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 	if project == nil {
 		return keys, err
 	}
+	if chosen := c.Keys.Namespace(); chosen != "" && chosen != project.Namespace && from.compose.Name+c.Keys.GivenNamespace() == "" {
+		return nil, fmt.Errorf("the files name the project %s, but your default namespace is %s; add -n %[1]s or -n %[2]s",
+			project.Namespace, chosen)
+	}
+
 	applied, err := project.Applied(ctx, c.Conn.Peer())
 	if len(applied) == 1 && compose.IsInventory(applied[0]) {
 		if _, err := c.Conn.GetOne(ctx, client.KeyTo(applied[0])); client.Is(err, api.NotFound) {

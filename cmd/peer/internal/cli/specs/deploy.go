@@ -99,7 +99,7 @@ func buildDockerfile(ctx context.Context, c *command.Parts, d deploy.Session, di
 	if namespace, _, ok := strings.Cut(name, "/"); ok && given != "" && namespace != given {
 		return nil, fmt.Errorf("--name %s and -n %s name two namespaces; give one of them", name, given)
 	}
-	d.Namespace = c.Keys.Namespace()
+	d.Namespace = c.Keys.NamespaceOfNames()
 	return d.Dockerfile(ctx, dir, name)
 }
 

@@ -110,6 +110,7 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 		return nil, nil, err
 	}
 
+	notePlaced(c, specs)
 	for _, s := range specs {
 		from.compose.Beside = append(from.compose.Beside, s.Spec)
 		for _, note := range s.Translated() {

@@ -7,15 +7,32 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds/alert"
 )
 
 // place returns the key of a spec. One that names no namespace gets the given one.
 func place(keys *command.Resolver, kinds *api.Catalog, namespace string, spec api.Spec) (api.Key, error) {
 	if spec.OmitsNamespace() {
-		spec.Key.Namespace = namespace
+		spec.Key = keys.Place(spec.Key, namespace)
 		moveDependencies(kinds, spec)
 	}
 	return spec.Key, keys.CheckGiven(spec.Key)
+}
+
+// notePlaced says that the default namespace has placed some specs, since the same files mean other objects without it.
+func notePlaced(c *command.Parts, specs []specFile) {
+	namespace := c.Keys.Default()
+	placed := slices.DeleteFunc(slices.Clone(specs), func(s specFile) bool { return !s.OmitsNamespace() || s.Key.Namespace != namespace })
+	if len(placed) == 0 || c.Keys.GivenNamespace() != "" {
+		return
+	}
+
+	c.Term.Say("note: the specs that name no namespace are in %s, your default", namespace)
+	for _, s := range placed {
+		if alert.Is(s.Key) {
+			c.Term.Say("note: %s sees only the problems of %s; for the whole cluster, give it namespace: default", s.Key, namespace)
+		}
+	}
 }
 
 // moveDependencies adds a spec's namespace to the dependencies that name none. They would stay behind in the namespace default.

@@ -2,6 +2,7 @@ package specs
 
 import (
 	"context"
+	"errors"
 	"regexp"
 
 	"github.com/spf13/cobra"
@@ -35,16 +36,8 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := &apiv1.RollbackRequest{To: to, Message: note, Author: c.Conn.Author()}
-			resolve := c.Keys.PastObject
-			if withData {
-				resolve = func(ctx context.Context, args []string) (*apiv1.Key, error) { return objectOrNamespace(ctx, c, args) }
-			}
-			if changeSetName.MatchString(args[0]) {
-				req.ChangeSet = args[0]
-			} else if key, err := resolve(cmd.Context(), args); err != nil {
+			if err := chooseRollback(cmd.Context(), c.Keys, req, args, withData); err != nil {
 				return err
-			} else {
-				req.Key = key
 			}
 			if withData {
 				return c.Keys.WithSuggestion(cmd.Context(), req.Key, rollBackWithData(cmd.Context(), c, req, agreed))
@@ -62,4 +55,24 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().BoolVar(&withData, "with-data", false, "restore the volumes too, from the snapshots of an apply or a deploy with --snapshot")
 	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "with --with-data: don't ask")
 	return cmd
+}
+
+// chooseRollback sets the change set or the object that the arguments name. With data, they may also name a project.
+func chooseRollback(ctx context.Context, keys *command.Resolver, req *apiv1.RollbackRequest, args []string, withData bool) (err error) {
+	if changeSetName.MatchString(args[0]) {
+		if keys.GivenNamespace() != "" {
+			return errors.New("a change set is undone as a whole, in all its namespaces; leave out -n")
+		}
+		req.ChangeSet = args[0]
+		return nil
+	}
+
+	if withData {
+		if project, err := keys.ProjectToRestore(ctx, args); project != "" || err != nil {
+			req.Key = &apiv1.Key{Namespace: project}
+			return err
+		}
+	}
+	req.Key, err = keys.PastObject(ctx, args)
+	return err
 }

@@ -3,17 +3,14 @@ package specs
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/internal/base/rpc"
-	"starling.dev/starling/kinds/selector"
 )
 
 func snapshotFlag(cmd *cobra.Command) {
@@ -25,32 +22,6 @@ func snapshotFlag(cmd *cobra.Command) {
 func snapshotChoice(cmd *cobra.Command) (all, none bool) {
 	all, _ = cmd.Flags().GetBool("snapshot") // snapshotFlag has declared it
 	return all, !all && cmd.Flags().Changed("snapshot")
-}
-
-// objectOrNamespace resolves the argument of a rollback with data. A bare name that no workload has had is that of a namespace.
-func objectOrNamespace(ctx context.Context, c *command.Parts, args []string) (*apiv1.Key, error) {
-	if key, ok := c.Keys.WithoutKind(ctx, args); ok && !strings.Contains(args[0], "/") {
-		if existed, err := workloadExisted(ctx, c, key); !existed {
-			return &apiv1.Key{Namespace: args[0]}, err
-		}
-	}
-
-	key, err := c.Keys.PastObject(ctx, args)
-	if err == nil && selector.Is(client.KeyOf(key)) {
-		return &apiv1.Key{Namespace: key.GetName()}, nil
-	}
-	return key, err
-}
-
-// workloadExisted reports whether the caller can see the history of a workload with a key's namespace and name.
-func workloadExisted(ctx context.Context, c *command.Parts, key api.Key) (bool, error) {
-	for _, key.Kind = range command.WorkloadKinds {
-		_, err := c.Conn.Peer().History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key)})
-		if !client.Is(err, api.NotFound) && !client.Is(err, api.Forbidden) {
-			return err == nil, err
-		}
-	}
-	return false, nil
 }
 
 // rollBackWithData prints the plan of a rollback with data, asks for confirmation, and waits until the volumes are restored.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -67,15 +66,6 @@ func switchProject(ctx context.Context, c *command.Parts, project string, to *ap
 		c.Term.Say("The project stops, and keeps its specs and its volumes. Start it again with `peer start namespace/%s`.", project)
 	}
 	return err
-}
-
-// projectOf is like [command.Resolver.Project], for commands that a Namespace object can't obey. They take it for its project.
-func projectOf(ctx context.Context, c *command.Parts, args []string) (string, bool) {
-	if name, ok := strings.CutPrefix(args[0], "namespace/"); ok && len(args) == 1 && name != "" {
-		objects, _ := c.Keys.ObjectsIn(ctx, name) // the caller's request for the object reports the error
-		return name, len(objects) > 0 && cmp.Or(c.Keys.GivenNamespace(), name) == name
-	}
-	return c.Keys.Project(ctx, args)
 }
 
 // restartProject restarts the running apps of a project, one after the other.

@@ -17,7 +17,11 @@ func RestartCommand(c *command.Parts) *cobra.Command {
 		Args:              command.ObjectArgs(1, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if project, ok := projectOf(cmd.Context(), c, args); ok {
+			project, err := c.Keys.ProjectToChange(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+			if project != "" {
 				return restartProject(cmd.Context(), c, project)
 			}
 			key, err := c.Keys.OneObject(cmd.Context(), args)

@@ -38,8 +38,8 @@ cancelled.`,
 			if !to.Cancel {
 				to.Target = args[1]
 			}
-			if project, ok := c.Keys.Project(cmd.Context(), args[:1]); ok {
-				return switchProject(cmd.Context(), c, project, to)
+			if _, ok := c.Keys.Project(cmd.Context(), args[:1]); ok { // a Namespace has targets of its own
+				return switchNamed(cmd.Context(), c, args[:1], to)
 			}
 			return switchObject(cmd.Context(), c, args[:1], to)
 		},
@@ -73,10 +73,7 @@ func switchingTo(c *command.Parts, target string, cmd *cobra.Command) *cobra.Com
 		if !to.Cancel {
 			to.Target = target
 		}
-		if project, ok := projectOf(cmd.Context(), c, args); ok {
-			return switchProject(cmd.Context(), c, project, to)
-		}
-		return switchObject(cmd.Context(), c, args, to)
+		return switchNamed(cmd.Context(), c, args, to)
 	}
 
 	switchFlags(c, cmd, to)
@@ -94,12 +91,20 @@ func switchFlags(c *command.Parts, cmd *cobra.Command, to *apiv1.SwitchTo) {
 	c.AddDryRunFlag(cmd)
 }
 
-func switchObject(ctx context.Context, c *command.Parts, args []string, to *apiv1.SwitchTo) error {
-	resolve := c.Keys.OneObject
-	if to.Target == "deleted" {
-		resolve = c.Keys.ExactObject
+// switchNamed switches the project or the object that the arguments name.
+func switchNamed(ctx context.Context, c *command.Parts, args []string, to *apiv1.SwitchTo) error {
+	project, err := c.Keys.ProjectToChange(ctx, args)
+	switch {
+	case err != nil:
+		return err
+	case project != "":
+		return switchProject(ctx, c, project, to)
 	}
-	key, err := resolve(ctx, args)
+	return switchObject(ctx, c, args, to)
+}
+
+func switchObject(ctx context.Context, c *command.Parts, args []string, to *apiv1.SwitchTo) error {
+	key, err := c.Keys.OneObject(ctx, args)
 	if err != nil {
 		return err
 	}

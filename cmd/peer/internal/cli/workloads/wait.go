@@ -53,17 +53,17 @@ func WaitCommand(c *command.Parts) *cobra.Command {
 
 // goalsOf returns what to wait for, for one argument.
 func goalsOf(ctx context.Context, c *command.Parts, name, condition string) ([]goal, error) {
-	args, resolve := []string{name}, c.Keys.OneObject
-	wasWorkload := false
-	if key, ok := c.Keys.WithoutKind(ctx, args); ok && condition == "deleted" {
-		resolve = c.Keys.PastObject
-		_, wasWorkload = c.Keys.DeletedWorkload(ctx, key)
+	args, asProject, asObject := []string{name}, c.Keys.Project, c.Keys.OneObject
+	_, lacksKind := c.Keys.WithoutKind(ctx, args)
+	if lacksKind && condition == "deleted" {
+		asProject, asObject = c.Keys.PastProject, c.Keys.PastObject
 	}
 
-	if project, ok := c.Keys.Project(ctx, args); ok && !wasWorkload {
+	if project, ok := asProject(ctx, args); ok && lacksKind { // namespace/NAME is an object, which may come or have gone
+		c.Term.Say("waiting for the apps of the project %s", project)
 		return projectGoals(ctx, c, project, condition)
 	}
-	key, err := resolve(ctx, args)
+	key, err := asObject(ctx, c.Keys.OrHost(ctx, args))
 	return []goal{{key, condition}}, err
 }
 
@@ -104,9 +104,13 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 func sayMissing(ctx context.Context, c *command.Parts, key api.Key) {
 	if hint := c.Keys.DidYouMean(ctx, key); hint != "" {
 		c.Term.Say("%s does not exist yet%s Waiting for it to be created", c.Keys.Shown(key), hint)
-		return
+	} else {
+		c.Term.Say("%s does not exist; waiting for it to be created. `peer get` lists the existing objects", c.Keys.Shown(key))
 	}
-	c.Term.Say("%s does not exist; waiting for it to be created. `peer get` lists the existing objects", c.Keys.Shown(key))
+
+	if c.Keys.Shown(key) != key.String() {
+		c.Term.Say("note: this waits for %s; write the kind of any other object, and deploy a project first", key)
+	}
 }
 
 // noteNeverExisted warns if an object counts as deleted only because it never existed.
