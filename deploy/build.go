@@ -47,6 +47,8 @@ type Session struct {
 	Snapshot, NoSnapshot bool
 	// Namespace is that of a Dockerfile's deployment, unless its name has one. Optional.
 	Namespace string
+	// FailOnMissingImage ends a rollout whose image does not exist. Otherwise, it may be loaded or pushed until Timeout.
+	FailOnMissingImage bool
 }
 
 var builders = []string{"docker", "podman", "buildah"}

@@ -36,6 +36,7 @@ type watcher struct {
 	old       map[string]bool   // pods with their revisions before the rollout
 	said      map[string]string // the last line about each pod and transfer
 	reached   map[string]bool   // earlier states and lines, which are no news
+	misses    map[string]uint32 // by pod ID: the failed attempts to find its image before the rollout
 	progress  time.Time
 	check     PodCheck // optional
 }
@@ -43,9 +44,11 @@ type watcher struct {
 // watch notes the state before a rollout.
 func (s Session) watch(ctx context.Context, workloads []*apiv1.Key) *watcher {
 	w := &watcher{Session: s, workloads: workloads, old: map[string]bool{}, said: map[string]string{}, reached: map[string]bool{}}
+	w.misses = map[string]uint32{}
 	_, pods, _ := w.read(ctx) // the next call reports the error
 	for _, p := range pods {
 		w.old[revision(p)], w.said[revision(p)] = true, describe(p)
+		w.misses[p.GetObject().GetId()] = imageMiss(p).GetFailures()
 	}
 	return w
 }
@@ -139,6 +142,10 @@ func (w *watcher) report(subject, line, state string) bool {
 
 // judge returns the reason to give up on unfinished workloads, or "".
 func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) string {
+	if missing := w.missingImage(ctx, late, pods); missing != "" {
+		return missing
+	}
+
 	changed := map[string]bool{} // workloads whose pods are starting
 	for _, p := range pods {
 		if !w.old[revision(p)] || p.GetObject().GetVerdict() != "converged" {

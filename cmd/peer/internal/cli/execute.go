@@ -42,8 +42,11 @@ func runLine(ctx context.Context, c *command.Parts, args []string) int {
 		c.Complete.Register(root) // it visits every command, which would slow down all other starts
 	}
 	root.SetArgs(args)
-	if cmd, _, err := root.Find(args); err == nil {
+	if cmd, words, err := root.Find(args); err == nil {
 		command.AcceptSynonyms(cmd)
+		for _, name := range command.Overridden(cmd, words) {
+			c.Term.Say("note: --%s takes one value, so only the last one counts", name) // the values may be secret
+		}
 	}
 	err := root.ExecuteContext(running)
 	if status := (*exit.Status)(nil); errors.As(err, &status) {

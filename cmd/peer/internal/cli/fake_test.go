@@ -50,6 +50,7 @@ type fake struct {
 	verify   func(*apiv1.VerifyRequest) (*apiv1.VerifyResponse, error)
 	analyze  func(*apiv1.AnalyzeRequest) (*apiv1.AnalyzeResponse, error)
 	explain  func(*apiv1.ExplainRequest) (*apiv1.ExplainResponse, error)
+	top      func() (*apiv1.TopResponse, error)
 	can      func(*apiv1.CanRequest) (*apiv1.CanResponse, error)
 }
 
@@ -68,6 +69,8 @@ func (f *fake) Analyze(_ context.Context, r *apiv1.AnalyzeRequest) (*apiv1.Analy
 func (f *fake) Verify(_ context.Context, r *apiv1.VerifyRequest) (*apiv1.VerifyResponse, error) {
 	return call(f.verify, r)
 }
+
+func (f *fake) Top(context.Context, *apiv1.TopRequest) (*apiv1.TopResponse, error) { return ask(f.top) }
 
 func unknown() error { return connect.NewError(connect.CodeUnimplemented, nil) }
 

@@ -13,7 +13,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/cli/specs"
 	"starling.dev/starling/cmd/peer/internal/cli/workloads"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/compose"
 )
 
 // habitCommands returns commands for words that people know from other tools. A word with the same meaning as one of our
@@ -34,6 +33,8 @@ func habitCommands(c *command.Parts) []*cobra.Command {
 		alias(data.ImageListCommand(c), "images"),
 		alias(cluster.MachineCommand(c), "node"), alias(cluster.MachineCommand(c), "machines"), alias(cluster.MachineListCommand(c), "nodes"),
 		alias(cluster.MachineDrainCommand(c), "drain NAME"), alias(cluster.MachineResumeCommand(c), "uncordon NAME"),
+		alias(data.ImageLoadCommand(c), "load -i FILE"),
+		composeCommand(c),
 		versionCommand(c.Build.Version),
 	}
 	subcommands := habitSubcommands(c)
@@ -45,7 +46,8 @@ func habitCommands(c *command.Parts) []*cobra.Command {
 	return list
 }
 
-// habitSubcommands returns, for some words of [otherwise], those of their subcommands whose meaning is certain.
+// habitSubcommands returns, for some words of [otherwise], those of their subcommands whose meaning is certain, or that
+// have a hint of their own.
 func habitSubcommands(c *command.Parts) map[string][]*cobra.Command {
 	return map[string][]*cobra.Command{
 		"rollout": {
@@ -55,7 +57,15 @@ func habitSubcommands(c *command.Parts) map[string][]*cobra.Command {
 			alias(workloads.RestartCommand(c), "restart OBJ"),
 			behind(workloads.RollCommand(c), "pause OBJ", "pause"),
 		},
-		"compose":   {composeUp(c), composeDown(c), alias(listOf(c, "namespaces"), "ls")},
+		"config": {
+			alias(subcommandOf(cluster.ContextCommand(c), "ls"), "get-contexts"),
+			alias(subcommandOf(cluster.ContextCommand(c), "use"), "use-context NAME"),
+		},
+		"create": {
+			otherwiseCommand("secret", "use `peer secret set SECRET NAME` to type or pipe in a value, or `peer secret import SECRET .env`"),
+			otherwiseCommand("configmap", "put the values or the files' text into a Config, and run `peer apply -f FILE`:\n"+configExample),
+		},
+		"set":       {otherwiseCommand("env", "run `peer edit OBJ`, and write env: {NAME: VALUE} beside the container's image")},
 		"container": {podList(c, "ls"), alias(containers.LogsCommand(c), "logs OBJ")},
 		"namespace": {alias(listOf(c, "namespaces"), "ls")},
 		"service":   {alias(listOf(c, "services"), "ls"), alias(containers.LogsCommand(c), "logs OBJ"), workloads.ScaleCommand(c)},
@@ -69,33 +79,11 @@ func podList(c *command.Parts, use string) *cobra.Command {
 	return cmd
 }
 
-// composeUp deploys the project in this directory. It takes no arguments, which Compose would read as services.
-func composeUp(c *command.Parts) *cobra.Command {
-	cmd := alias(specs.DeployCommand(c), "up")
-	cmd.Args = wholeProject
+// subcommandOf returns the subcommand of a group that has a name.
+func subcommandOf(group *cobra.Command, name string) *cobra.Command {
+	cmd, _, _ := group.Find([]string{name}) // the names are valid constants
+	cmd.Aliases = nil
 	return cmd
-}
-
-// composeDown deletes the project in this directory.
-func composeDown(c *command.Parts) *cobra.Command {
-	cmd := alias(specs.DeleteCommand(c), "down")
-	cmd.Args = wholeProject
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if !cmd.Flags().Changed("filename") {
-			for _, file := range compose.Find(".") {
-				err = errors.Join(err, cmd.Flags().Set("filename", file))
-			}
-		}
-		return err
-	}
-	return cmd
-}
-
-func wholeProject(cmd *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return fmt.Errorf("unexpected argument %q: `%s` acts on the whole project", args[0], cmd.CommandPath())
-	}
-	return nil
 }
 
 // preset changes the default of a flag.
@@ -124,6 +112,11 @@ func versionCommand(version string) *cobra.Command {
 	}
 }
 
+const configExample = `  {kind: Config, name: web, spec: {values: {greeting: hi}, files: {app.toml: "workers = 4"}}}`
+
+const exposeHint = "other pods already reach a deployment by its name, and you can with `peer forward OBJ 8080:80`.\n" +
+	"For visitors, write a Site (see `peer explain site.spec`), and run `peer apply -f FILE`"
+
 // otherwise says what to use here in place of other tools' commands.
 var otherwise = map[string]string{
 	"create":        "use `peer apply -f FILE` to create or update objects, or `peer run NAME --image IMAGE` to create a pod without a file",
@@ -131,7 +124,7 @@ var otherwise = map[string]string{
 	"patch":         "use `peer edit OBJ`, or `peer get OBJ -o yaml` and `peer apply -f FILE`",
 	"set":           "use `peer edit OBJ`, or `peer get OBJ -o yaml` and `peer apply -f FILE`",
 	"rollout":       "use `peer status OBJ` and `peer wait OBJ` to follow a rollout, `peer roll OBJ 10%|pause|abort` to control it, `peer rollback OBJ` to undo it, `peer restart OBJ` to restart pods in place, and `peer history OBJ` to list revisions",
-	"expose":        "create a Service (see `peer explain service.spec`) with `peer apply -f FILE`",
+	"expose":        exposeHint,
 	"autoscale":     "let the number of pods follow the load: see `peer explain deployment.spec.scale`",
 	"label":         "use `peer machine label NAME KEY=VALUE` for machines, and spec.labels (`peer edit OBJ`) for pods",
 	"annotate":      "objects have no annotations; add a note to a change with `peer apply -m NOTE -f FILE`",
@@ -154,7 +147,6 @@ var otherwise = map[string]string{
 	"alloc":         "use `peer get pods -o wide` to see where pods run, and `peer logs OBJ` or `peer exec OBJ -- COMMAND` to look inside",
 	"service":       "use `peer get services` to list services, `peer apply -f FILE` to create them, and `peer roll OBJ 10%` to roll out a deployment",
 	"stack":         "use `peer apply -f compose.yaml` for a Compose file",
-	"compose":       "use `peer deploy` for a Compose file, and the project's name in other commands, as in `peer logs PROJECT`",
 	"container":     "use `peer get pods` to list pods, and `peer logs OBJ` or `peer exec OBJ -- COMMAND` to look inside",
 	"network":       "all pods are on one network; `peer status machine/NAME --net` shows a machine's part of it",
 	"namespace":     "namespaces need not be created: name one with -n, as in `peer apply -f FILE -n shop`; `peer get namespaces` lists them",
@@ -164,8 +156,8 @@ var otherwise = map[string]string{
 func otherwiseCommand(word, instead string) *cobra.Command {
 	return &cobra.Command{
 		Use: word, Hidden: true, DisableFlagParsing: true, Args: cobra.ArbitraryArgs,
-		RunE: func(*cobra.Command, []string) error {
-			return errors.New("unknown command `peer " + word + "`; " + instead)
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return errors.New("unknown command `" + cmd.CommandPath() + "`; " + instead)
 		},
 	}
 }

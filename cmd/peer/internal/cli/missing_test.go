@@ -179,7 +179,3 @@ func TestStopOfAJobSaysWhatToDoInstead(t *testing.T) {
 	}
 	f.run(t, "stop", "job/nightly").wantErr(t, exit.Error, "no such target", "peer job cancel", "manual: true")
 }
-
-func TestImageLoadNamesItsFlag(t *testing.T) {
-	(&fake{}).run(t, "image", "load", "hello.tar").wantErr(t, exit.Error, "peer image load -f hello.tar")
-}

@@ -237,7 +237,8 @@ func TestLogsOfADeployment(t *testing.T) {
 		},
 	}
 	o := f.run(t, "logs", "deployment/web")
-	if want := "deployment/web has 2 pods; this is pod/web-1\n"; o.code != exit.OK || o.errs != want || got.GetKey().GetName() != "web-1" {
+	want := "deployment/web has 2 pods; this is pod/web-1, and --all shows all\n"
+	if o.code != exit.OK || o.errs != want || got.GetKey().GetName() != "web-1" {
 		t.Errorf("got %+v, and the logs of %v; want %q", o, got.GetKey(), want)
 	}
 	if o := f.run(t, "cp", "deployment/web:/data", "-"); !strings.Contains(o.errs, "this is pod/web-1") {

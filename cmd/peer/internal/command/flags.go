@@ -54,6 +54,7 @@ var (
 var flagHabits = map[string]string{
 	"up -p":          "write -n PROJECT",
 	"down -p":        "write -n PROJECT",
+	"ps -f":          "write -n PROJECT for the pods of one project",
 	"--all":          "name the objects, or a file with -f",
 	"--dry-run":      "it can't tell its result beforehand, so nothing was done",
 	"--force":        "there is no force; `peer why OBJ` shows what blocks it, and `peer switch OBJ TARGET --skip STEP` skips that step",
@@ -61,10 +62,7 @@ var flagHabits = map[string]string{
 	"--kubeconfig":   "write --on NAME or --on ssh://USER@HOST; see `peer context`",
 	"--host":         "write --on NAME or --on ssh://USER@HOST; see `peer context`",
 	"run --rm":       "use `peer run --restart never` to run a pod once, and `peer delete OBJ` to remove it",
-	"run -p":         "use --port NAME=PORT for a port of the pod, and spec.containers.*.hostPorts for a port of its machine",
-	"run --publish":  "use --port NAME=PORT for a port of the pod, and spec.containers.*.hostPorts for a port of its machine",
 	"run --volume":   "define volumes in a file (see `peer explain pod.spec.volumes`), and run `peer apply -f FILE`",
-	"run --name":     "write the name first: peer run NAME --image IMAGE",
 	"run --network":  "all pods are on one network",
 }
 

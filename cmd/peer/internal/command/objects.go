@@ -36,8 +36,8 @@ func (r *Resolver) oneObject(ctx context.Context, args []string, counts presence
 }
 
 // OnePod is like OneObject, but for a deployment it returns one of its pods, if possible a ready one. For a Compose
-// service that shares a pod, it also chooses the container, unless that is set.
-func (r *Resolver) OnePod(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
+// service that shares a pod, it also chooses the container, unless that is set. The hint ends the note that there are more pods.
+func (r *Resolver) OnePod(ctx context.Context, args []string, container *string, hint string) (*apiv1.Key, error) {
 	key, err := r.OneWorkload(ctx, args, container)
 	if err != nil || kinds.Catalog().Table(key.GetKind()).HasContainers {
 		return key, err
@@ -48,7 +48,7 @@ func (r *Resolver) OnePod(ctx context.Context, args []string, container *string)
 		return key, err // the peer says why this is no pod
 	}
 	if of > 1 {
-		r.term.Say("%s has %d pods; this is %s", client.KeyOf(key), of, client.KeyOf(pod))
+		r.term.Say("%s has %d pods; this is %s%s", client.KeyOf(key), of, client.KeyOf(pod), hint)
 	}
 	return pod, nil
 }

@@ -24,12 +24,38 @@ func (r *Resolver) OrHost(ctx context.Context, args []string) []string {
 // An app stands for the other objects of its name and namespace, such as its site.
 func (r *Resolver) OrNamesake(ctx context.Context, args []string) []string {
 	args = r.OrHost(ctx, args)
-	key, ok := r.WithoutKind(ctx, args)
-	if !ok || strings.Contains(args[0], "/") || anyWorkload(ctx, key, r.exists) {
+	if key, ok := r.namesake(ctx, args); ok {
+		return r.standIn(key)
+	}
+	return args
+}
+
+// OrOnlyApp replaces a bare name that means nothing else with that of the only app of this name, in any project.
+func (r *Resolver) OrOnlyApp(ctx context.Context, args []string) []string {
+	key, ok := r.namesake(ctx, args)
+	if !ok || !slices.Contains(WorkloadKinds, key.Kind) {
 		return args
 	}
-	if _, isKind := r.kindOrCounterpart(ctx, key.Name); isKind {
+	_, container := r.hostOf(ctx, args)
+	if _, isProject := r.Project(ctx, args); isProject || container != "" {
 		return args
+	}
+	return r.standIn(key)
+}
+
+func (r *Resolver) standIn(key api.Key) []string {
+	r.term.Say("note: this is %s", key)
+	return []string{FullName(key)}
+}
+
+// namesake returns the only object with a bare name that no workload of the chosen namespace has had.
+func (r *Resolver) namesake(ctx context.Context, args []string) (api.Key, bool) {
+	key, ok := r.WithoutKind(ctx, args)
+	if !ok || strings.Contains(args[0], "/") || anyWorkload(ctx, key, r.exists) {
+		return api.Key{}, false
+	}
+	if _, isKind := r.kindOrCounterpart(ctx, key.Name); isKind {
+		return api.Key{}, false
 	}
 
 	all := r.keysNamed(ctx, fromCompose(key.Name))
@@ -40,10 +66,9 @@ func (r *Resolver) OrNamesake(ctx context.Context, args []string) []string {
 		return r.CheckGiven(k) != nil || slices.ContainsFunc(all, isItsApp)
 	})
 	if len(found) != 1 || anyWorkload(ctx, key, r.hasExisted) {
-		return args
+		return api.Key{}, false
 	}
-	r.term.Say("note: this is %s", found[0])
-	return []string{FullName(found[0])}
+	return found[0], true
 }
 
 // hostOf returns the deployment and the container of a Compose service that has no workload of its own. If the arguments name

@@ -59,7 +59,7 @@ const StdinName = "-"
 func (t *Terminal) Open(ctx context.Context, file string) (io.ReadCloser, error) {
 	switch file {
 	case "":
-		return nil, errors.New("name the archive with -f, or - for the standard input")
+		return nil, errors.New("the file's name is empty; name the archive, or - for the standard input")
 	case StdinName:
 		return io.NopCloser(t.Input(ctx)), nil
 	}

@@ -40,7 +40,7 @@ func CopyCommand(c *command.Parts) *cobra.Command {
 			if in {
 				object, start.Path, start.Write = toObject, toPath, true
 			}
-			key, err := c.Keys.OnePod(cmd.Context(), []string{object}, &start.Container)
+			key, err := c.Keys.OnePod(cmd.Context(), []string{object}, &start.Container, "")
 			if err != nil {
 				return err
 			}

@@ -35,7 +35,7 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 		Args:              execArgs,
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if start.Key, err = c.Keys.OnePod(cmd.Context(), args[:1], &start.Container); err != nil {
+			if start.Key, err = c.Keys.OnePod(cmd.Context(), args[:1], &start.Container, ""); err != nil {
 				return err
 			}
 			start.Args = args[1:]

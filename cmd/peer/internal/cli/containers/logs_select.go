@@ -31,10 +31,11 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	}
 
 	keys, merged := r.c.Keys, r.req.GetAll() || len(r.req.GetLabels()) > 0
+	args = keys.OrOnlyApp(ctx, args)
 	if merged {
 		r.req.Key, err = keys.OneWorkload(ctx, args, &r.req.Container)
 	} else {
-		r.req.Key, err = keys.OnePod(ctx, args, &r.req.Container)
+		r.req.Key, err = keys.OnePod(ctx, args, &r.req.Container, ", and --all shows all")
 	}
 
 	switch {

@@ -2,11 +2,14 @@ package data
 
 import (
 	"bufio"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -21,7 +24,7 @@ import (
 // ImageCommand returns `peer image`.
 func ImageCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{Use: "image", Short: "Manage the machines' images"})
-	cmd.AddCommand(ImageListCommand(c), imageLoadCommand(c), imageRemoveCommand(c), imagePruneCommand(c))
+	cmd.AddCommand(ImageListCommand(c), ImageLoadCommand(c), imageRemoveCommand(c), imagePruneCommand(c))
 	return cmd
 }
 
@@ -86,40 +89,80 @@ const loadHelp = "" +
 	"It may be compressed with gzip.\n\n" +
 	"A tag means the image that was loaded or pushed last, on any reachable manager."
 
-func imageLoadCommand(c *command.Parts) *cobra.Command {
-	var file string
+// ImageLoadCommand returns `peer image load`.
+func ImageLoadCommand(c *command.Parts) *cobra.Command {
+	var files archives
 	cmd := &cobra.Command{
-		Use: "load -f FILE", Short: "Load images from an archive, without a registry",
+		Use: "load -f FILE...", Short: "Load images from archives, without a registry",
 		Long:    loadHelp,
-		Example: "  peer image load -f hello.tar\n  docker save hello:1 | peer image load -f -",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return fmt.Errorf("name the archive with -f: peer image load -f %s", args[0])
+		Example: "  peer image load -f hello.tar\n  docker save hello:1 | peer image load",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			all := slices.Concat(files, args)
+			if len(all) == 0 && c.Term.HasTerminal() {
+				return errNoArchive
 			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			archive, err := c.Term.Open(cmd.Context(), file)
-			if err != nil {
-				return err
+			if len(all) == 0 {
+				all = []string{terminal.StdinName}
 			}
-			defer archive.Close()
-			plain, err := decompress(progress.Reader(cmd.Context(), "sending the archive", archive))
-			if err != nil {
-				return fmt.Errorf("read the archive: %w", err)
-			}
-			got, err := client.Upload(cmd.Context(), c.Conn.Peer().LoadImage, plain)
-			if errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(*connect.Error)) { // not a lost connection
-				return fmt.Errorf("the archive is incomplete; save or copy it again: %w", err)
-			}
-			if err != nil {
-				return err
-			}
-			return printImages(c.Term, got, "")
+			return loadArchives(cmd.Context(), c, all)
 		},
 	}
-	cmd.Flags().StringVarP(&file, "filename", "f", "", "the archive, or - for the standard input")
+	cmd.Flags().VarP(&files, "filename", "f", "an archive's `FILE`, or - for the standard input (default); may be repeated")
+	cmd.Flags().VarPF(&files, "input", "i", "Docker's name for -f").Hidden = true
 	return cmd
+}
+
+// archives is the value of -f. Unlike pflag's lists, it keeps the released default "".
+type archives []string
+
+func (a *archives) String() string { return strings.Join(*a, ",") }
+
+// Type returns the name of the value, which marks it as a list.
+func (*archives) Type() string { return "stringArray" }
+
+// Set adds a file.
+func (a *archives) Set(file string) error {
+	*a = append(*a, file)
+	return nil
+}
+
+var errNoArchive = errors.New("name the archive, as in `peer image load -f FILE`, or pipe it in")
+
+// loadArchives loads archives until one fails, and lists the images that it has loaded.
+func loadArchives(ctx context.Context, c *command.Parts, files []string) error {
+	loaded := &apiv1.ImagesResponse{}
+	for i, file := range files {
+		got, err := loadArchive(ctx, c, file)
+		if err != nil && len(files) > 1 {
+			c.Term.Say("not loaded: %s", strings.Join(files[i:], ", "))
+		}
+		if err != nil && i > 0 {
+			return cmp.Or(printImages(c.Term, loaded, ""), err)
+		}
+		if err != nil {
+			return err
+		}
+		loaded.Images, loaded.View = append(loaded.Images, got.GetImages()...), got.GetView()
+	}
+	return printImages(c.Term, loaded, "")
+}
+
+func loadArchive(ctx context.Context, c *command.Parts, file string) (*apiv1.ImagesResponse, error) {
+	archive, err := c.Term.Open(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	defer archive.Close()
+
+	plain, err := decompress(progress.Reader(ctx, "sending the archive", archive))
+	if err != nil {
+		return nil, fmt.Errorf("read the archive: %w", err)
+	}
+	got, err := client.Upload(ctx, c.Conn.Peer().LoadImage, plain)
+	if errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(*connect.Error)) { // not a lost connection
+		return nil, fmt.Errorf("the archive is incomplete; save or copy it again: %w", err)
+	}
+	return got, err
 }
 
 // decompress unpacks a stream that gzip has compressed, and passes any other through.
@@ -132,6 +175,8 @@ func decompress(r io.Reader) (io.Reader, error) {
 		return gzip.NewReader(buffered)
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, err
+	case len(start) == 0:
+		return nil, fmt.Errorf("it is empty; %w", errNoArchive)
 	}
 	return buffered, nil
 }

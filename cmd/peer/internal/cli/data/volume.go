@@ -9,10 +9,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
 )
+
+const volumeHelp = "Volumes are declared in specs; see `peer explain volume`. `peer get volumes` lists them.\n" +
+	"Write a volume of another namespace as NAMESPACE/VOLUME, or use -n.\n" +
+	"backup, backups and verify also take the name of a running app with one volume."
 
 const moveHelp = `Move a volume with its pods, which stop only for the last changes.
 
@@ -29,9 +35,7 @@ A machine that has set aside five copies from a member takes no new one until yo
 // VolumeCommand returns `peer volume`.
 func VolumeCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
-		Use: "volume", Short: "Move, back up and restore the data of pods",
-		Long: "Volumes are declared in specs; see `peer explain volume`. `peer get volumes` lists them.\n" +
-			"Write a volume of another namespace as NAMESPACE/VOLUME, or use -n.",
+		Use: "volume", Short: "Move, back up and restore the data of pods", Long: volumeHelp,
 	})
 	var output, at, as string
 	var plan, deleted bool
@@ -67,6 +71,13 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 			}
 			volume := volumes.Volume{Peer: c.Conn.Peer(), Key: key, Author: c.Conn.Author(), Print: c.Term.Print, Say: c.Term.Say}
 			volume.Style = c.Term.Style()
+			err = do(volume, cmd.Context(), args[len(args)-1])
+			if !client.Is(err, api.NotFound) {
+				return err
+			}
+			if volume.Key, err = volumeOfApp(cmd, c, key, err); err != nil {
+				return err
+			}
 			return do(volume, cmd.Context(), args[len(args)-1])
 		}}
 		cmd.AddCommand(sub)

@@ -108,6 +108,11 @@ func listOfNonObjects(cmd *cobra.Command, keys *command.Resolver, args []string)
 	return other
 }
 
+// whenNone has, by kind, the hint below an empty table.
+var whenNone = map[string]string{
+	"Service": "A deployment needs no Service: other pods reach it by its name. `peer apps` lists the names and URLs.",
+}
+
 // showObjects completes and filters the answer to a request, and prints it.
 func showObjects(
 	ctx context.Context, c *command.Parts, req *apiv1.GetRequest, got *apiv1.GetResponse, labels []string, output string,
@@ -120,6 +125,10 @@ func showObjects(
 	}
 	if got.Objects, err = labelled(got.GetObjects(), labels); err != nil {
 		return err
+	}
+
+	if isTable && len(got.GetObjects())+len(labels) == 0 && whenNone[req.GetKind()] != "" {
+		defer c.Term.Say("%s", whenNone[req.GetKind()])
 	}
 
 	c.Keys.Knowing(ctx, got.GetObjects())

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,13 +21,13 @@ func TopCommand(c *command.Parts) *cobra.Command {
 	var watch bool
 	window := time.Second
 	cmd := &cobra.Command{
-		Use: "top", Short: "Show the current resource use of containers and machines",
+		Use: "top [pods|machines]", Short: "Show the current resource use of containers and machines",
 		Long: "Measure what the containers, volumes and machines use, on all reachable machines. CPU is in cores, and network and disk\n" +
 			"are in bytes per second, averaged over --for. Memory excludes cached files that the kernel can free at once. The\n" +
-			"containers of a pod share its network, so each shows the pod's figures.",
+			"containers of a pod share its network, so each shows the pod's figures. An argument selects one table; JSON has all.",
 		Example: "  peer top\n  peer top -w\n  peer top --sort memory --for 10s",
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args:    topArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := terminal.OneOf("--sort", order, "cpu", "memory"); err != nil {
 				return err
 			}
@@ -41,7 +42,16 @@ func TopCommand(c *command.Parts) *cobra.Command {
 					got.Volumes = slices.DeleteFunc(got.Volumes, command.Outside[*apiv1.VolumeData](c.Keys.Namespace()))
 				}
 				return func(t *terminal.Terminal, output string) error {
-					err := t.Show(got, output, topTables(t.Style(), got, order == "memory", watch))
+					var tables string
+					switch {
+					case len(args) == 0:
+						tables = topTables(t.Style(), got, order == "memory", watch)
+					case slices.Contains(podWords, args[0]):
+						tables = t.Style().ContainerUsage(got.GetContainers(), order == "memory", withoutRates(got))
+					default:
+						tables = t.Style().MachineUsage(got.GetMachines())
+					}
+					err := t.Show(got, output, tables)
 					if output == "" {
 						t.Note(olderNote(got))
 					}
@@ -56,6 +66,21 @@ func TopCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().Var(command.Duration{To: &window}, "for", "how long to measure, at most a minute")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep measuring, until interrupted")
 	return cmd
+}
+
+// The arguments of `peer top`.
+var (
+	podWords     = []string{"pods", "pod", "po"}
+	machineWords = []string{"machines", "machine", "nodes", "node", "no"}
+)
+
+func topArgs(_ *cobra.Command, args []string) error {
+	for i, word := range args {
+		if i > 0 || !slices.Contains(slices.Concat(podWords, machineWords), word) {
+			return fmt.Errorf("unexpected argument %q; write `peer top pods`, `peer top machines` or `peer top -n PROJECT`", word)
+		}
+	}
+	return nil
 }
 
 // topTables returns the tables of an answer. A live view has the longest one last, since it is cut at the screen's end.

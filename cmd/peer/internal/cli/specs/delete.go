@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/takeover"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds/secret"
 )
@@ -63,6 +66,12 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 	if len(from.files) == 0 {
 		return keys, nil
 	}
+	for _, file := range from.files {
+		if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) && file != terminal.StdinName && filepath.Ext(file) == "" {
+			return nil, fmt.Errorf("-f names a file, and there is no file %s; to delete the object, run `peer delete %[1]s`", file)
+		}
+	}
+
 	from.compose.Adoption = takeover.Recorded(c.Conn.Peer())
 	specs, project, err := readSpecs(ctx, c, from)
 	for _, s := range specs {
@@ -75,9 +84,8 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 	if project == nil {
 		return keys, err
 	}
-	if chosen := c.Keys.Namespace(); chosen != "" && chosen != project.Namespace && from.compose.Name+c.Keys.GivenNamespace() == "" {
-		return nil, fmt.Errorf("the files name the project %s, but your default namespace is %s; add -n %[1]s or -n %[2]s",
-			project.Namespace, chosen)
+	if err := from.checkChosen(c.Keys, project.Namespace); err != nil {
+		return nil, err
 	}
 
 	applied, err := project.Applied(ctx, c.Conn.Peer())

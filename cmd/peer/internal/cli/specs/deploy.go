@@ -26,15 +26,23 @@ const deployHelp = "Build the images of a Compose file or a Dockerfile, send the
 	"awaited. After an interruption, the rollout goes on.\n\n" +
 	"It fails if a container fails three times in a row (for a minute, if several services change), a job fails, or a\n" +
 	"deployment rejects its revision. Objects that someone else has changed meanwhile don't go back. The failed version\n" +
-	"remains a revision, so use --to in a later rollback.\n\n" +
+	"remains a revision, so use --to in a later rollback. A missing image may be loaded or pushed until --timeout;\n" +
+	"`peer compose up` fails after three attempts to get it.\n\n" +
 	fromDockerHelp
 
 // DeployCommand returns `peer deploy`.
-func DeployCommand(c *command.Parts) *cobra.Command {
+func DeployCommand(c *command.Parts) *cobra.Command { return deployCommand(c, deploy.Session{}) }
+
+// ComposeUpCommand is like DeployCommand, but does not wait for a missing image.
+func ComposeUpCommand(c *command.Parts) *cobra.Command {
+	return deployCommand(c, deploy.Session{FailOnMissingImage: true})
+}
+
+func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 	var from sources
 	var name, note string
 	var docker fromDocker
-	d := deploy.Session{Timeout: 5 * time.Minute}
+	d.Timeout = 5 * time.Minute
 	cmd := &cobra.Command{
 		Use: "deploy [DIR]", Short: "Build and run a directory's Compose file or Dockerfile", Args: cobra.MaximumNArgs(1),
 		Long: deployHelp,

@@ -15,7 +15,8 @@ import (
 
 const waitHelp = `With --wait, return when the objects have converged, and the pods have been ready for three seconds. That includes pods
 that use the files' configs and secrets. If a rollout fails, is rolled back or is paused before its first pod, exit with
-code 1; after --timeout, with code 124. Nothing is undone. A deployment can still roll back in the minute that follows.`
+code 1; after --timeout, with code 124. Nothing is undone. A deployment can still roll back in the minute that follows.
+An image that is not found in three attempts fails the rollout, unless an unreachable machine may have it.`
 
 // waiting holds the flags of `peer apply --wait`.
 type waiting struct {
@@ -42,7 +43,7 @@ func (w *waiting) begin(ctx context.Context, c *command.Parts, edits []*apiv1.Ed
 		return func(*apiv1.ApplyResponse) error { return nil }, nil
 	}
 
-	follow, err := deploy.Session{Peer: c.Conn.Peer(), Say: c.Term.Say, Timeout: w.timeout}.Follow(ctx, edits)
+	follow, err := deploy.Session{Peer: c.Conn.Peer(), Say: c.Term.Say, Timeout: w.timeout, FailOnMissingImage: true}.Follow(ctx, edits)
 	return func(done *apiv1.ApplyResponse) error {
 		err := follow(done)
 		if errors.Is(err, context.DeadlineExceeded) {

@@ -19,8 +19,8 @@ const appContainer = "app"
 
 // podFlags holds the flags of `peer run`.
 type podFlags struct {
-	image, cpu, memory, restart, note string
-	ports, env, require               []string
+	name, image, cpu, memory, restart, note string
+	ports, publish, env, require            []string
 }
 
 // RunCommand returns `peer run`.
@@ -28,10 +28,16 @@ func RunCommand(c *command.Parts) *cobra.Command {
 	var f podFlags
 	cmd := &cobra.Command{
 		Use: "run NAME --image IMAGE [-- ARGS]", Short: "Create a pod with one container",
-		Example:           "  peer run web --image localhost/hello:1 --port http=8080 --memory 64Mi -- --listen '[::]:8080'",
+		Example: "  peer run web --image localhost/hello:1 --port http=8080 --memory 64Mi -- --listen '[::]:8080'\n" +
+			"  peer run --name web -p 8081:8080 localhost/hello:1",
 		Args:              f.checkArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if f.name != "" {
+				if args, err = f.fromDocker(args, cmd.ArgsLenAtDash()); err != nil {
+					return err
+				}
+			}
 			fields, err := f.fields(args[1:])
 			if err != nil {
 				return err
@@ -49,6 +55,10 @@ func RunCommand(c *command.Parts) *cobra.Command {
 }
 
 func (f *podFlags) checkArgs(cmd *cobra.Command, args []string) error {
+	if f.name != "" {
+		return nil // fromDocker checks them
+	}
+
 	dash := cmd.ArgsLenAtDash()
 	if len(args) == 0 || dash == 0 {
 		return errors.New("name the pod: peer run NAME --image IMAGE")
@@ -69,7 +79,8 @@ func (f *podFlags) checkArgs(cmd *cobra.Command, args []string) error {
 
 func (f *podFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.image, "image", "", "the image, with a tag or a digest (required)")
+	f.addDockerFlags(flags)
+	flags.StringVar(&f.image, "image", "", "the image, with a tag or a digest")
 	flags.StringVar(&f.cpu, "cpu", "", "cores, as reservation and limit: 500m, 2")
 	flags.StringVar(&f.memory, "memory", "", "memory, as reservation and limit: 64Mi")
 	flags.StringVar(&f.restart, "restart", "", "when to restart the container: always, on-failure or never")
@@ -100,6 +111,7 @@ func (f *podFlags) fields(args []string) (api.Fields, error) {
 		pairs(fields, "--env", app+".env", f.env, api.Str),
 		pairs(fields, "--require", "spec.require", f.require, api.Str),
 		pairs(fields, "--port", app+".ports", f.ports, func(v string) string { return v }),
+		publish(fields, app, f.publish),
 	)
 	if err != nil {
 		return nil, err

@@ -33,7 +33,7 @@ func WaitCommand(c *command.Parts) *cobra.Command {
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			for _, a := range c.Keys.WithKind(ctx, args) {
-				goals, err := goalsOf(cmd.Context(), c, a, condition)
+				goals, err := goalsOf(cmd.Context(), c, a, ownCondition(condition))
 				if err != nil {
 					return err
 				}

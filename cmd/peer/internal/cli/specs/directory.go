@@ -1,0 +1,37 @@
+package specs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/takeover"
+	"starling.dev/starling/compose"
+)
+
+// ProjectHere returns the namespace of this directory's Compose project, unless -n names another.
+func ProjectHere(ctx context.Context, c *command.Parts) (string, error) {
+	if given := c.Keys.GivenNamespace(); given != "" {
+		return given, nil
+	}
+
+	from := sources{compose: compose.Options{Files: compose.Find("."), Adoption: takeover.Recorded(c.Conn.Peer())}}
+	if len(from.compose.Files) == 0 {
+		return "", errors.New("this directory has no Compose file; name the project with -n")
+	}
+	showLoaderWarnings(c.Term.Errs)
+	project, err := from.project(ctx)
+	if err != nil {
+		return "", fmt.Errorf("%w\nWith -n PROJECT, the command needs no file", err)
+	}
+	return project.Namespace, from.checkChosen(c.Keys, project.Namespace)
+}
+
+// checkChosen fails if the files name another project than the context does, and no flag decides.
+func (s sources) checkChosen(keys *command.Resolver, project string) error {
+	if chosen := keys.Namespace(); chosen != "" && chosen != project && s.compose.Name+keys.GivenNamespace() == "" {
+		return fmt.Errorf("the files name the project %s, but your default namespace is %s; add -n %[1]s or -n %[2]s", project, chosen)
+	}
+	return nil
+}
