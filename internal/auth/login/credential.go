@@ -41,6 +41,8 @@ type Credential struct {
 	Anchors [][]byte `json:"r,omitempty"`
 	// Addresses are those of some machines, as "host:port", the best first.
 	Addresses []string `json:"a"`
+	// Only says that the credential keeps one address. The machines' own may belong to strangers in the client's network.
+	Only bool `json:"o,omitempty"`
 	// Seed is the seed of the client's key.
 	Seed []byte `json:"k,omitempty"`
 	// Grant is nil for a token.
@@ -59,13 +61,16 @@ func Invitation(cluster identity.ClusterID, record [32]byte, addresses []string)
 	return Credential{Cluster: prefix[:], Anchors: [][]byte{record[:]}}.At(addresses...)
 }
 
-// At returns the credential with some addresses before its own. It keeps the best few.
+// At returns the credential with some addresses before its own. It keeps the best few, or with Only the first.
 func (c Credential) At(addresses ...string) Credential {
 	var list []string
 	for _, a := range slices.Concat(addresses, c.Addresses) {
 		if !slices.Contains(list, a) && len(list) < maxAddresses {
 			list = append(list, a)
 		}
+	}
+	if c.Only {
+		list = list[:min(len(list), 1)]
 	}
 	c.Addresses = list
 	return c

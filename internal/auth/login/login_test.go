@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -187,4 +188,18 @@ func TestKeysThatAreRefused(t *testing.T) {
 	fails(t, err, "has options")
 	_, err = ParseKey(identity.TokenKey(make([]byte, ed25519.PublicKeySize)))
 	fails(t, err, "not a public SSH key")
+}
+
+func TestALoginForOneAddressKeepsNoOther(t *testing.T) {
+	c := newCluster(t, "ed25519")
+	given, others := c.serve(t, c.key), []string{"127.0.0.1:1"}
+	got, err := c.signIn(t, Credential{Addresses: others, Only: true}.At(given), time.Hour)
+	check(t, err)
+	stored, err := Parse(got.String())
+	check(t, err)
+
+	renewed := resultOf(stored, session{address: given, log: c.log, welcome: welcome{Addresses: others}}).Credential
+	if want := []string{given}; !slices.Equal(stored.Addresses, want) || !slices.Equal(renewed.Addresses, want) {
+		t.Errorf("the login has %v, and after a renewal %v", stored.Addresses, renewed.Addresses)
+	}
 }

@@ -22,12 +22,14 @@ import (
 func LoginCommand(c *command.Parts) *cobra.Command {
 	ttl := 12 * time.Hour
 	var key, name string
+	var only bool
 	cmd := &cobra.Command{
 		Use: "login [INVITATION] [HOST]", Short: "Log in to a cluster with your SSH key",
 		Long: "Log in over port 7947 of any machine, and make the cluster the current context. Your SSH key signs once.\n" +
 			"The invitation from `peer user add` identifies the cluster. With only a HOST, the cluster that answers there is\n" +
 			"remembered. Without arguments, the current login is renewed, with the same --key. `peer logout` ends it.\n" +
-			"If you reach the machines under another address, add it after the invitation.\n\n" +
+			"If you reach the machines under another address, add it after the invitation. Commands try it first, and the machines'\n" +
+			"own addresses if it is slow or fails. --only prevents that, also after a renewal.\n\n" +
 			"For an image registry, pass USER:PASSWORD to `peer secret set registries HOST` instead.",
 		Example: "  peer login m1.example.com\n  peer login",
 		Args:    cobra.MaximumNArgs(2),
@@ -42,6 +44,13 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 			to, known, err := loginTarget(all, cmp.Or(name, c.Conn.On), args)
 			if err != nil {
 				return err
+			}
+			if only && (len(args) == 0 || login.IsCredential(args[len(args)-1])) {
+				return errors.New("--only needs the address to use: peer login INVITATION HOST --only")
+			}
+			if cmd.Flags().Changed("only") {
+				to.Only = only
+				to = to.At(to.Addresses[0])
 			}
 			if key != "" {
 				if key, err = filepath.Abs(key); err != nil {
@@ -74,6 +83,7 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&key, "key", "", "the `FILE` of your SSH key (default: those of the agent and in ~/.ssh)")
 	cmd.Flags().StringVar(&name, "name", "", "the context's name (default: the cluster's name)")
+	cmd.Flags().BoolVar(&only, "only", false, "connect to no address but HOST, also in later commands")
 	cmd.Flags().Var(command.Duration{To: &ttl}, "ttl", "how long the login is valid, at most 24h")
 	return cmd
 }
