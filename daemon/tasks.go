@@ -144,6 +144,6 @@ func (d *Daemon) apiTasks() []Task {
 		named("advice", d.advisor.Run),
 		named("updates", func(ctx context.Context) error { return d.updater.Run(ctx, d.core.Turned) }),
 		named("metrics", d.metrics.Run),
-		named("upgrade", d.upgrader.Run),
+		named("upgrade", d.runUpgrader),
 	}
 }

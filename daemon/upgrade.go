@@ -4,6 +4,7 @@ import (
 	"context"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/mesh"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/upgrade"
@@ -21,4 +22,11 @@ func (d *Daemon) buildUpgrader(context.Context) error {
 	})
 	d.facts.Upgrade = d.upgrader.Report
 	return nil
+}
+
+func (d *Daemon) runUpgrader(ctx context.Context) error {
+	if err := home.FinishRestore(ctx, d.cfg.Data, d.core); err != nil && ctx.Err() == nil {
+		d.cfg.Logger.Warn("the backup's upgrade may resume; `peer upgrade pause` stops it", "error", err)
+	}
+	return d.upgrader.Run(ctx)
 }

@@ -106,7 +106,7 @@ func Restore(cfg Config, from *backup.Reader) error {
 	if err := errors.Join(h.restore(from), h.Store.Close()); err != nil {
 		return err
 	}
-	for _, name := range []string{"root.key", "machine.key", vault.Dir, "store"} { // the store makes the machine a member
+	for _, name := range []string{"root.key", "machine.key", restoredFile, vault.Dir, "store"} { // the store makes the machine a member
 		if err := os.Rename(filepath.Join(aside.Data, name), filepath.Join(cfg.Data, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -132,6 +132,9 @@ func (h *Home) restore(from *backup.Reader) (err error) {
 	}
 	s := identity.Successor{Key: h.Key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts}
 	if err := h.Log.Restore(from.MachineKey, s, time.Now(), rand.Reader); err != nil {
+		return err
+	}
+	if err := fsync.Replace(filepath.Join(h.cfg.Data, restoredFile), nil); err != nil {
 		return err
 	}
 	h.facts = homeFacts{Name: h.cfg.Name}

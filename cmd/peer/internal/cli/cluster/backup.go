@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -85,6 +87,7 @@ func RestoreCommand(c *command.Parts) *cobra.Command {
 			} else if in.Backup, err = backup.Decrypt(file, identity, c.Passphrase); err != nil {
 				return err
 			}
+			in.Backup = noteVersion(in.Backup, c.Build.Version, c.Term.Say)
 			if len(args) > 1 {
 				in.Name = cmd.Flag("name").Value.String()
 				in.Programs, err = releases.programs(c.Build)
@@ -113,6 +116,16 @@ func RestoreCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().StringVar(&name, "new", "restored", "`NAME` of the context for the hosts")
 	cmd.Flags().BoolVar(&in.SkipChecks, "skip-checks", false, "use a host although its checks find problems")
 	return cmd
+}
+
+// noteVersion warns if another version has made a backup. It returns a reader of the whole backup, whose user reports any damage.
+func noteVersion(plain io.Reader, own string, say func(string, ...any)) io.Reader {
+	var head bytes.Buffer
+	if made := backup.VersionOf(io.TeeReader(plain, &head)); made != "" && made != own {
+		say("warning: version %s made this backup, and this program is %s. An older version ignores the fields that it lacks; "+
+			"`peer upgrade FILE` changes the version of the restored cluster.", made, own)
+	}
+	return io.MultiReader(&head, plain)
 }
 
 func fileArg(cmd *cobra.Command, args []string) error {
