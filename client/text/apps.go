@@ -123,5 +123,5 @@ func (s Style) podTable(app *apiv1.Summary) string {
 		}
 	}
 	slices.SortFunc(rows, func(a, b []string) int { return cmp.Or(len(a[0])-len(b[0]), cmp.Compare(a[0], b[0])) }) // 9 before 10
-	return "\n" + s.Table(append([][]string{{"POD", "STATE", "MACHINE", "REV", "RESTARTS", "AGE"}}, rows...))
+	return "\n" + s.Table(append([][]string{{"POD", "STATE", "MACHINE", "APP-REV", "RESTARTS", "AGE"}}, rows...))
 }

@@ -47,6 +47,7 @@ func TestAppsAndProjectsShowStateImageAndURL(t *testing.T) {
 		f.run(t, strings.Fields(line)...).wantOut(t, "shop/web   1/1     ready   web:1   https://shop.test/")
 	}
 	f.run(t, "status", "deployment/shop/web").wantOut(t, "ready, 1 of 1 pod ready", "web:1", "https://shop.test/", "shop/web-0   ready   m2")
+	f.run(t, "status", "deployment/shop/web").wantOut(t, "APP-REV")
 	f.run(t, "apps", "shop", "-n", "wiki").wantErr(t, exit.Error, "leave one of them out")
 
 	status.Apps = nil

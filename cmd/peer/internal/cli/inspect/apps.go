@@ -52,7 +52,7 @@ func AppsCommand(c *command.Parts) *cobra.Command {
 				if err == nil && len(got.GetApps()) == 0 && len(args) > 0 && !watch {
 					err = api.Errorf(api.NotFound, "there is no project %s with apps; `peer apps -A` lists all", project)
 				}
-				return appsFrame(got, project), err
+				return appsFrame(got, project).withURLNote(c.Conn, got), err
 			}
 			return liveView{ask: ask, output: output}.show(cmd.Context(), c.Term, watch)
 		},
@@ -122,5 +122,17 @@ func appsFrame(got *apiv1.StatusResponse, project string) frame {
 			t.Say("there are no apps; `peer deploy` runs the Compose file or Dockerfile of a directory")
 		}
 		return nil
+	}
+}
+
+// withURLNote adds how to open the URLs of an answer, if they are those of a lab.
+func (f frame) withURLNote(conn *command.Connection, got *apiv1.StatusResponse) frame {
+	hasURL := slices.ContainsFunc(got.GetApps(), func(app *apiv1.Summary) bool { return len(app.GetUrls()) > 0 })
+	return func(t *terminal.Terminal, output string) error {
+		err := f(t, output)
+		if note := conn.URLNote(); err == nil && note != "" && hasURL && output == "" {
+			t.Say("%s", note)
+		}
+		return err
 	}
 }

@@ -29,6 +29,8 @@ The marks of steps are:
   ✓ done      ▶ running              ▷ about to run   · waiting
   ✗ blocked   ↻ failed and retried   ↩ being undone   - not needed
 
+APP-REV is the revision of the app that a pod runs. REV in peer get counts the edits of the pod itself.
+
 A request has failed if it got no answer, or a status from 500 on other than 501. P50 and P99 estimate the time until
 the answer began.`
 
@@ -64,7 +66,8 @@ func StatusCommand(c *command.Parts) *cobra.Command {
 				if len(args) == 0 && output == "" {
 					weak = weakPoints(ctx, c)
 				}
-				return statusFrame(got, c.Conn.Peer().Arriving(ctx, got.GetObjects()), key.GetName() != "", weak), nil
+				shown := statusFrame(got, c.Conn.Peer().Arriving(ctx, got.GetObjects()), key.GetName() != "", weak)
+				return shown.withURLNote(c.Conn, got), nil
 			}
 			if err := (liveView{ask: ask, output: output}).show(cmd.Context(), c.Term, watch); err != nil {
 				return err
@@ -85,7 +88,7 @@ func showProject(ctx context.Context, c *command.Parts, project, output string, 
 	ask := func(ctx context.Context) (frame, error) {
 		got, err := projectStatus(ctx, c, &apiv1.StatusRequest{Key: &apiv1.Key{Namespace: project}, Apps: true})
 		objects = got.GetObjects()
-		return appsFrame(got, project), err
+		return appsFrame(got, project).withURLNote(c.Conn, got), err
 	}
 	err = liveView{ask: ask, output: output}.show(ctx, c.Term, watch)
 	return objects, err

@@ -36,6 +36,9 @@ func printURLs(ctx context.Context, c *command.Parts, edits []*apiv1.Edit) {
 			}
 		}
 	}
+	if note := c.Conn.URLNote(); note != "" && len(told) > 0 {
+		c.Term.Say("%s", note)
+	}
 }
 
 // urlRequests returns a request for each kind and namespace in which the edited objects can have URLs, the apps first.
