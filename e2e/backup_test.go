@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -39,6 +40,13 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	writeFile(t, old.data(t, 2, "db-data", "home").GetDir()+"/rows", []byte("kept"))
 	old.must(t, 2, "volume", "backup", "db-data")
 	old.ask(t, 1, "open sesame\n", "secret", "set", "door", "word")
+	_, err := old.lab.Client(2).Apply(t.Context(), &apiv1.ApplyRequest{Author: "alice", Edits: []*apiv1.Edit{{
+		Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: &apiv1.Key{Kind: "Machine", Name: "m3"},
+		Fields: map[string]string{"lifecycle.upgrade.to": `"9.0.0"`, "lifecycle.upgrade.paused": "true"},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	id, history := old.identity(t, 2)
 	says(t, old.must(t, 2, "backup", file), id)
 	old.hides(t, allSecrets()...)
@@ -56,6 +64,11 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	}
 	until(t, "the pods without a lease run", func() bool { return len(c.processes(t)) >= 3 })
 	c.awaitSaid(t, 1, "peer volume restore", "why", "db")
+	c.awaitSaid(t, 1, "volume/db-data must be restored", "why", "volume/db-data")
+	if got := c.must(t, 1, "upgrade", "status"); strings.Count(got, "none requested") != 3 {
+		t.Errorf("the old cluster's upgrade continues:\n%s", got)
+	}
+	refuses(t, c.ask(t, 1, "", "exec", "db", "--", "true"), "peer why pod/db")
 	c.must(t, 1, "volume", "restore", "db-data")
 	says(t, string(readFile(t, c.data(t, 1, "db-data", "home").GetDir()+"/rows")), "kept")
 	c.must(t, 1, "wait", "leased", "--timeout=75s")

@@ -118,7 +118,7 @@ func (r *Runtime) runningTask(ctx context.Context, podID, container string) (con
 	}
 	at := slices.IndexFunc(have, func(rec record) bool { return rec.Container == container && rec.Phase == phaseRunning })
 	if at < 0 {
-		return nil, fmt.Errorf("container %s of pod %s: %w on this machine", container, shortID(podID), ErrNotRunning)
+		return nil, fmt.Errorf("%w on this machine", ErrNotRunning) // the caller knows the pod's name
 	}
 	return r.task(ctx, have[at].ID)
 }

@@ -241,3 +241,14 @@ func TestARefusedPushLeavesTheTagAlone(t *testing.T) {
 	}
 	f.resolves(t, want)
 }
+
+func TestAMissingDigestNamesThatOfItsTag(t *testing.T) {
+	holder := newNode(t, "a")
+	want := "localhost/app:1 exists with another digest, " + holder.push(t, 0)[:19]
+	for _, n := range []*node{holder, newNode(t, "b", member(t, holder.Images().ForMembers()))} {
+		_, err := n.Images().Ensure(n.ctx, "localhost/app:1@sha256:"+strings.Repeat("a", 64))
+		if stepCode(err) != api.ImageNotFound || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

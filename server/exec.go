@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"sync"
 
@@ -58,6 +60,10 @@ func (s *Server) execHere(
 		Stderr: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stderr: b}) }),
 	})
 	stdin.Close()
+	if errors.Is(err, oci.ErrNotRunning) {
+		key := wire.KeyOf(start.GetKey())
+		err = fmt.Errorf("container %s of %s: %w; see `peer why %s`", p.Container, key, err, key)
+	}
 	if err != nil {
 		return wire.Error(api.Errorf(api.Invalid, "%w", err))
 	}

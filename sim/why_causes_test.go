@@ -237,3 +237,12 @@ func TestAStuckDrainAdvisesNoRollback(t *testing.T) {
 	s.runFor(20 * time.Second)
 	says(t, s.why(home, "deployment/web"), "not attached", "still serves, on "+home.name, "!peer rollback")
 }
+
+func TestAMachineWithoutAMajoritySuspectsItself(t *testing.T) {
+	s := newScenario(t, 3, threeWebs)
+	s.runFor(time.Minute)
+	s.switchOffZone("abb", 'b')
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[0], "machine/m2"), "First check the network of m1")
+	says(t, s.why(s.machines[0], "machine/m1"), "pods with onLoss: failover can't start")
+}

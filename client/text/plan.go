@@ -29,7 +29,7 @@ func (s Style) objectPlan(o *apiv1.ObjectPlan) string {
 		return b.String()
 	}
 	b.WriteString(indent(s.Diff(o.GetDiff()), "  "))
-	b.WriteString(s.planSteps(o.GetSteps()))
+	b.WriteString(s.planSteps(o))
 	if place := placeOf(o); place != "" {
 		fmt.Fprintf(&b, "  %s\n", place)
 	}
@@ -90,16 +90,19 @@ func (s Style) lineDiff(path string, before, after []string) string {
 }
 
 // planSteps lists the steps that would run, one per line, and those that stay on a single line.
-func (s Style) planSteps(steps []*apiv1.PlanStep) string {
+func (s Style) planSteps(o *apiv1.ObjectPlan) string {
+	// The machine of a parent's step only decides, and is not where the pods run. Scripts may match it.
+	hidesMachine := s.Width > 0 && kinds.Catalog().Table(o.GetKey().GetKind()).Children != ""
+
 	var rows [][]string
 	var stay []string
-	for _, st := range steps {
+	for _, st := range o.GetSteps() {
 		if st.GetAction() == "stay" {
 			stay = append(stay, st.GetStep())
 			continue
 		}
 		where := ""
-		if st.GetMachine() != "" {
+		if st.GetMachine() != "" && !hidesMachine {
 			where = "on " + st.GetMachine()
 		}
 		rows = append(rows, []string{st.GetAction(), st.GetStep(), where, reason(st)})

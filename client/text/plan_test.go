@@ -1,6 +1,7 @@
 package text
 
 import (
+	"strings"
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -15,5 +16,14 @@ func TestDiffOfAFileShowsTheChangedLines(t *testing.T) {
 `
 	if got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestOnlyAPipeNamesTheMachineThatManagesPods(t *testing.T) {
+	plan := &apiv1.ObjectPlan{Key: &apiv1.Key{Kind: "Deployment"}, Steps: []*apiv1.PlanStep{{Step: "pods", Action: "rerun", Machine: "m1"}}}
+	for width, want := range map[int]bool{0: true, 80: false} {
+		if got := (Style{Width: width}).planSteps(plan); strings.Contains(got, "on m1") != want {
+			t.Errorf("at width %d: %s", width, got)
+		}
 	}
 }

@@ -65,7 +65,10 @@ func wholeHeadline(f *apiv1.Finding) string {
 		rest = rest[:last]
 	}
 
-	breaksOff := strings.HasSuffix(line, ":") || strings.HasSuffix(line, ",") || strings.Contains(f.GetRule(), line+" ")
+	// The full sentence may begin with a pod where the headline names its app, so only the words around the break are compared.
+	lastWord := line[strings.LastIndex(line, " ")+1:]
+	nextWord, _, _ := strings.Cut(rest, " ")
+	breaksOff := strings.HasSuffix(line, ":") || strings.HasSuffix(line, ",") || strings.Contains(f.GetRule(), lastWord+" "+nextWord)
 	if rest == "" || !breaksOff {
 		return line
 	}

@@ -34,9 +34,10 @@ func (s Style) ShortWhy(w *apiv1.WhyResponse) string {
 
 	rest := otherCauses(lead, w.GetFindings())
 	for shown := 0; shown < maxBeside && len(rest) > 0 && (isWell || isTrouble(rest[0].GetSeverity())); shown++ {
-		text += labelled("also", rest[0].GetHeadline())
 		if isWell {
-			text += indented(rest[0].GetDetail()) + labelled("to do", rest[0].GetRemedy())
+			text += labelled("also", rest[0].GetHeadline()) + indented(rest[0].GetDetail()) + labelled("to do", rest[0].GetRemedy())
+		} else {
+			text += labelled("also", wholeHeadline(rest[0]))
 		}
 		rest = rest[1:]
 	}

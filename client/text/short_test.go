@@ -47,3 +47,13 @@ func TestStatusListsCausesAndFoldsSilencedOnes(t *testing.T) {
 		t.Errorf("got:\n%s", got)
 	}
 }
+
+func TestWhyFinishesTheSentenceOfAnotherProblem(t *testing.T) {
+	other := &apiv1.Finding{
+		CauseId: "db", Severity: critical, Rule: "pod/db-0: image x was not found", Headline: "deployment/db: image", Detail: "x was not found",
+	}
+	why := &apiv1.WhyResponse{Verdict: "failed", Cause: &apiv1.Finding{Headline: "it fails"}, Findings: []*apiv1.Finding{other}}
+	if got := (Style{}).ShortWhy(why); !strings.Contains(got, "also: deployment/db: image x was not found\n") {
+		t.Error(got)
+	}
+}

@@ -36,6 +36,9 @@ func (s Style) AppStatus(o *apiv1.ObjectState, app *apiv1.Summary) string {
 	b.WriteString(imagesOf(o.GetObject()))
 	for _, c := range o.GetObject().GetConflicts() {
 		fmt.Fprintf(&b, "\n%s: %s\n", s.paint(sgrRed, "conflict in "+c.GetPath()), strings.Join(c.GetSides(), ", "))
+		if c.GetPath() != "name" && c.GetPath() != "spec" { // those have sentences, not values
+			b.WriteString("  the first value is in force\n")
+		}
 	}
 	return b.String()
 }

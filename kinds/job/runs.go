@@ -261,6 +261,9 @@ func (d *decision) judge(r *run) {
 // describeFailure returns the message of a run whose pod has failed.
 func (d *decision) describeFailure(key api.Key, exit int64) string {
 	if exit == pod.ExitUnknown {
+		if !pod.HasVolumes(d.in.Fields) {
+			return key.String() + " lost its machine, so its result is unknown"
+		}
 		return key.String() + " lost its machine, or its volume changed, so its result is unknown"
 	}
 	if o, known := d.view.Cluster().Object(key); known {

@@ -1,9 +1,11 @@
 package job
 
 import (
+	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -19,5 +21,11 @@ func TestRunWaitsForThePodOfAnOldRun(t *testing.T) {
 	d.runs = append(d.runs, next)
 	if d.proceed(); next.state != Queued {
 		t.Errorf("the next run has begun: it is %s", next.state)
+	}
+}
+
+func TestALostRunWithoutVolumesBlamesNone(t *testing.T) {
+	if got := new(decision).describeFailure(api.Key{Kind: "Pod", Name: "a"}, pod.ExitUnknown); strings.Contains(got, "volume") {
+		t.Error(got)
 	}
 }

@@ -32,7 +32,8 @@ func explainer() lifecycle.Explainer {
 			{Code: api.ClockSkew, Means: "The machine's clock is more than 30 seconds from those of most machines."},
 			{Code: api.DiskFailed, Means: "The machine can't write, so it has withdrawn from the cluster."},
 			{Code: api.DiskFull, Means: "A disk of the machine is nearly full, so it takes no new pods."},
-			{Code: api.NoMajority, Means: "The machine reaches too few voters to start leased pods, or to replace pods of silent machines."},
+			{Code: api.NoMajority, Means: "The machine reaches too few voters to start jobs and pods with onLoss: failover, " +
+				"or to replace pods of silent machines."},
 			{Code: api.RuntimeUnavailable, Means: "containerd does not answer. Containers go on running, but none can start or stop."},
 			{Code: upgradePaused, Means: "An upgrade is unfinished: it was paused, has failed, or has stood still for an hour. " +
 				"Unless other machines are being upgraded, it is a warning for the first of the machines that still run the old version."},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/lifecycle"
@@ -113,13 +114,34 @@ func deriveRestored(o *lifecycle.Object, fields api.Fields) {
 
 // deriveFollows sets [derivedFollows].
 func deriveFollows(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields) {
-	if o.Fields.Int("lifecycle.restart") == 0 {
-		return
-	}
-	parent, ok := deploymentOf(o, c)
-	if ok && parent.Fields.Has(update.FieldSchedule) && parent.Fields.String(update.FieldMode) != update.ModeReport {
+	if o.Fields.Int("lifecycle.restart") != 0 && followsUpdates(o, c) {
 		fields[derivedFollows] = "true"
 	}
+}
+
+// followsUpdates reports whether a pod's deployment has automatic updates.
+func followsUpdates(o *lifecycle.Object, c lifecycle.Cluster) bool {
+	parent, ok := deploymentOf(o, c)
+	return ok && parent.Fields.Has(update.FieldSchedule) && parent.Fields.String(update.FieldMode) != update.ModeReport
+}
+
+// forLostDigest returns a remedy if the message of a failed pull names a digest that the pod has kept for a tag.
+func forLostDigest(c lifecycle.Cluster, o *lifecycle.Object, message string) (finding.Remedy, bool) {
+	const advice = "The app keeps the digest that it ran before. Load exactly that image, or switch to the tag's current one"
+	for _, container := range o.Fields.Keys("spec.containers") {
+		at := api.Child("spec.containers", container)
+		if !strings.Contains(message, " "+o.Fields.String(at+".image")+"@") {
+			continue
+		}
+
+		_, inDeployment := deploymentOf(o, c)
+		canRestart := inDeployment || !o.Fields.Has("spec.parent.object")
+		if canRestart && !followsUpdates(o, c) && !o.Derived.Has(api.Child(derivedRestored, container)) {
+			return finding.Run(advice+" with %s.", "peer restart "+Owner(o)), true
+		}
+		return finding.Run(advice+": give "+at+".refresh a new value with %s.", "peer edit "+Owner(o)), true
+	}
+	return finding.Remedy{}, false
 }
 
 // RestoresDigests reports whether all peers of a cluster can restore the digests of a revision.

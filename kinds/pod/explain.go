@@ -126,6 +126,9 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 		f.Because = firstMissing(s, volumeKeys(o))
 		f = withSimilarVolumes(s, f)
 	case api.ImageNotFound:
+		if remedy, ok := forLostDigest(s.Cluster, o, step.Message); ok {
+			f.Remedy = remedy
+		}
 		f = withSilentHolders(s, o, f)
 	}
 	return f
@@ -217,7 +220,7 @@ func withSilentHolders(s *lifecycle.Scene, o *lifecycle.Object, f finding.Findin
 		return !strings.HasPrefix(o.Fields.String(api.Child("spec.containers", name)+".image"), "localhost/")
 	})
 	if len(silent) == 0 && len(machines) > 1 && !fromRegistry {
-		f.Remedy.Text = "No other machine has it either. " + f.Remedy.Text
+		f.Remedy.Text = "No other machine has that image either. " + f.Remedy.Text
 	}
 	if len(silent) > 0 {
 		names := strings.Join(silent, " and ")

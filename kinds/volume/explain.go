@@ -209,6 +209,8 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 			"`peer volume ls` lists snapshots and other data that you could discard.")
 	case step.Code == api.VolumeLost && o.Status().Has("status.silent"):
 		f.Remedy = finding.Advise("Bring %s back, if you can. Otherwise continue from a backup with `peer volume restore`.", Of(o).Claim.Machine)
+	case step.Code == api.VolumeLost && step.Step == StepHold && Of(o).Request.From == "" && !o.Status().Has("status.lost"):
+		f.Sentence = fmt.Sprintf("%s must be restored, unless a disk of %s is not mounted; %s", o.Key, step.Machine, step.Message)
 	case step.Code == api.VolumeUnplaced:
 		f.Sentence += lastRefusal(o)
 		if step.Step == "spread" {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -127,9 +128,19 @@ func (s *Store) ensure(ctx context.Context, ref imageRef, mayPull bool) (contain
 	case failed != nil:
 		return nil, failed
 	case errdefs.IsNotFound(err):
-		return nil, fault.New(api.ImageNotFound, err, "image %s was not found; load it with peer image load -f FILE", ref.given)
+		return nil, s.notFound(ctx, ref, err)
 	}
 	return image, err
+}
+
+// notFound returns the error for an image that no machine has. It says if only the digest differs, as after a new build or export.
+func (s *Store) notFound(ctx context.Context, ref imageRef, err error) error {
+	if tag, _, pinned := strings.Cut(ref.given, "@"); pinned {
+		if other, _ := Latest(ctx, s, tag); other != "" && other != ref.digest {
+			return fault.New(api.ImageNotFound, err, "image %s was not found; %s exists with another digest, %.19s", ref.given, tag, other)
+		}
+	}
+	return fault.New(api.ImageNotFound, err, "image %s was not found; load it with peer image load -f FILE", ref.given)
 }
 
 // settleHeld settles an image on this machine. Collect can't remove it meanwhile, and a

@@ -168,7 +168,13 @@ func (e steps) silent(s engine.Seen) (string, finding.Remedy) {
 	if reason, known := e.scene.Silence(s.Eval.Silent); known {
 		return sentence + "; " + reason.Sentence, reason.Remedy
 	}
-	return sentence, finding.ForCode(api.MachineSilent)
+
+	remedy := finding.ForCode(api.MachineSilent)
+	if !e.hasQuorum() {
+		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. %s",
+			e.scene.Self, s.Eval.Silent, remedy.Text)
+	}
+	return sentence, remedy
 }
 
 // running says how long a step has been running and how long it usually takes. That distinguishes a step that
@@ -250,7 +256,13 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 	if st.Machine == machine && machine != s.Kind.MachineOf(s.Object) {
 		sentence += "; another machine will take over when this one is declared silent"
 	}
-	return sentence, finding.ForCode(api.MachineSilent)
+
+	remedy := finding.ForCode(api.MachineSilent)
+	if !e.hasQuorum() {
+		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. %s",
+			e.scene.Self, s.Eval.Silent, remedy.Text)
+	}
+	return sentence, remedy
 }
 
 // isRemote matches the member with a name if it is alive and has no connection with this one, so that its silence means nothing.

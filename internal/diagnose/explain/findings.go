@@ -120,11 +120,16 @@ func (e *Explainer) NoQuorum() []finding.Finding {
 	if able >= need {
 		return nil
 	}
+
+	sentence := fmt.Sprintf("only %d of the required %d voters can be reached; jobs and pods with onLoss: failover can't start, "+
+		"and pods of silent machines are not replaced", able, need)
+	remedy := finding.ForCode(api.NoMajority)
+	if able == 0 {
+		remedy.Text = "After a restore or a reset of the quorum, wait: the voters begin after about a minute. " + remedy.Text
+	}
 	return []finding.Finding{{
 		Object: machineKey(e.scene.Self), Code: api.NoMajority, Severity: finding.Warning, Machine: e.scene.Self,
-		Figures: map[string]string{"reachable": fmt.Sprint(able), "required": fmt.Sprint(need)}, Remedy: finding.ForCode(api.NoMajority),
-		Sentence: fmt.Sprintf("only %d of the required %d voters can be reached: leased pods can't start, "+
-			"and pods of silent machines are not replaced", able, need),
+		Figures: map[string]string{"reachable": fmt.Sprint(able), "required": fmt.Sprint(need)}, Sentence: sentence, Remedy: remedy,
 	}}
 }
 
@@ -157,6 +162,9 @@ func conflictFindings(s engine.Seen) (list []finding.Finding) {
 		f := finding.Finding{
 			Code: api.Conflict, Severity: finding.Warning, Figures: map[string]string{"path": c.Path},
 			Sentence: fmt.Sprintf("%s: conflict in %s: %s", s.Object.Key, c.Path, strings.Join(c.Sides, ", ")),
+		}
+		if c.Path != "name" && c.Path != "spec" {
+			f.Sentence += "; the first value is in force"
 		}
 		if c.Path != "name" { // there the text says what to do
 			f.Remedy = finding.Run("Confirm a value with %s or `peer apply`, even if it is the current one.", "peer edit "+s.Object.Key.String())

@@ -2,6 +2,7 @@ package finding
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 )
 
@@ -38,10 +39,18 @@ type Root struct {
 // maxHeadline is the length from which a headline continues in the detail.
 const maxHeadline = 110
 
+// longDigest matches the digest in an image's name, which would fill most of a headline. Its group is the part that tables show.
+var longDigest = regexp.MustCompile(`(@sha256:[0-9a-f]{12})[0-9a-f]{52}`)
+
 // Headline returns one short line with the deepest cause of a finding and its effect, and the remaining words about that cause.
 func (f Finding) Headline() (line, detail string) {
 	text := cmp.Or(f.Root.Text, f.Sentence)
 	line, detail = FirstClause(text)
+	if len(line) > maxHeadline && f.Layer != Evidence {
+		text = longDigest.ReplaceAllString(line, "$1") + text[len(line):]
+		line, detail = FirstClause(text)
+	}
+
 	isWhole := len(line) <= maxHeadline || f.Layer == Evidence // a quote is not cut
 	if !isWhole {
 		end, reason := shortened(line)

@@ -11,6 +11,10 @@ func TestAHeadlineIsShortAndLosesNoWords(t *testing.T) {
 	for _, c := range []struct{ text, line, detail string }{
 		{"it fails; its last lines:\nboom", "it fails; so what", "its last lines:\nboom"},
 		{`it wrote "a; b" (c; d)`, `it wrote "a; b" (c; d); so what`, ""},
+		{
+			"deployment/db: image localhost/db:1@sha256:" + strings.Repeat("a", 64) + " was not found; load it",
+			"deployment/db: image localhost/db:1@sha256:aaaaaaaaaaaa was not found; so what", "load it",
+		},
 		{long + ": " + long + "; more", long + ":", long + "; more\nso what"},
 		{"pod/a: its probe fails: " + long + ": refused", "pod/a: its probe fails: refused", long + ": refused\nso what"},
 	} {

@@ -182,7 +182,8 @@ func labelEdit(edit *apiv1.Edit, labels []string) error {
 func machineResetCommand(c *command.Parts) *cobra.Command {
 	return &cobra.Command{
 		Use: "reset-quorum", Short: "Make this machine the only voter after the permanent loss of a majority",
-		Long: "Up to seven machines, the voters, decide who may run leased pods and which machines are silent. They need a majority.\n" +
+		Long: "Up to seven machines, the voters, decide where pods with onLoss: failover may run, and which machines are silent.\n" +
+			"They need a majority.\n" +
 			"If a majority is permanently lost, make sure that the lost machines are off, and remove them (peer machine remove). This\n" +
 			"command then makes this machine the only voter after a minute, and the others join it. It does nothing if a majority of\n" +
 			"the voters still works, or as long as a voter is neither reachable nor removed.\n\n" +
