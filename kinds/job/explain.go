@@ -74,10 +74,22 @@ func phase(of lifecycle.Subject) string {
 	if of.Eval.Verdict == lifecycle.Converged && Completed(of.Object) {
 		return "completed"
 	}
+	if of.Eval.Trouble().Code == api.NoMajority && hasNoRunLeft(of.Object) {
+		return "completed"
+	}
 	if trouble := of.Eval.Trouble(); trouble.State == lifecycle.StateBlocked && trouble.Code == api.JobFailed {
 		return "failed"
 	}
 	return ""
+}
+
+// hasNoRunLeft reports whether a job has succeeded, and has no schedule, edit or request for another run.
+func hasNoRunLeft(o *lifecycle.Object) bool {
+	if !Completed(o) || o.Deleted || o.Fields.Has("spec.schedule") {
+		return false
+	}
+	seen := o.Status().Sub("status.seen")
+	return seen.Int("revision") >= int64(o.Revisions.Newest) && seen.Int("run") >= o.Fields.Int(FieldRun)
 }
 
 func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {

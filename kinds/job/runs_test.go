@@ -29,3 +29,15 @@ func TestALostRunWithoutVolumesBlamesNone(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAJobStaysCompletedOnACutOffMachine(t *testing.T) {
+	runs := lifecycle.Result{Outputs: api.Fields{"status.last": api.Str(Succeeded)}}
+	for field, want := range map[string]string{"spec.retries": "completed", "spec.schedule": "", FieldRun: ""} {
+		of := lifecycle.Subject{Object: &lifecycle.Object{Fields: api.Fields{field: "1"}, Results: map[string]lifecycle.Result{"runs": runs}}}
+		of.Eval.Verdict = lifecycle.Blocked
+		of.Eval.Steps = []lifecycle.StepState{{Step: "runs", State: lifecycle.StateBlocked, Code: api.NoMajority}}
+		if got := phase(of); got != want {
+			t.Errorf("with %s, its phase is %q", field, got)
+		}
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -23,8 +22,6 @@ func stateOf(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
 		return phase
 	case s.Eval.Verdict == lifecycle.Converged:
 		return convergedState(s, sum)
-	case s.Eval.Trouble().Code == api.NoMajority && hasNoRunLeft(s.Object):
-		return "completed"
 	case !namesStep && s.Eval.Verdict != lifecycle.Progressing: // the kind has its own words, such as "rolled back"
 		return phase
 	case s.Kind.Table.IsWorkload():
@@ -33,15 +30,6 @@ func stateOf(s engine.Seen, sum *apiv1.Summary, podFails bool) string {
 		return string(s.Eval.Verdict)
 	}
 	return phase
-}
-
-// hasNoRunLeft reports whether an object is a job that has succeeded, and has no schedule, edit or request for another run.
-func hasNoRunLeft(o *lifecycle.Object) bool {
-	if !job.Completed(o) || o.Fields.Has("spec.schedule") {
-		return false
-	}
-	seen := o.Status().Sub("status.seen")
-	return seen.Int("revision") >= int64(o.Revisions.Newest) && seen.Int("run") >= o.Fields.Int(job.FieldRun)
 }
 
 func convergedState(s engine.Seen, sum *apiv1.Summary) string {

@@ -5,7 +5,6 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )
@@ -28,17 +27,5 @@ func TestAPodStaysInTroubleDuringARetry(t *testing.T) {
 	s.Eval.Steps[0].Result.Failures = 3
 	if !inTrouble(s) {
 		t.Error("a fourth attempt hides the trouble")
-	}
-}
-
-func TestAJobStaysCompletedOnACutOffMachine(t *testing.T) {
-	runs := lifecycle.Result{Outputs: api.Fields{"status.last": api.Str(job.Succeeded)}}
-	for field, want := range map[string]bool{"spec.retries": true, "spec.schedule": false, job.FieldRun: false} {
-		s := engine.Seen{Object: &lifecycle.Object{Fields: api.Fields{field: "1"}, Results: map[string]lifecycle.Result{"runs": runs}}}
-		s.Eval.Verdict = lifecycle.Blocked
-		s.Eval.Steps = []lifecycle.StepState{{Step: "runs", State: lifecycle.StateBlocked, Code: api.NoMajority}}
-		if got := stateOf(s, &apiv1.Summary{}, false); (got == "completed") != want {
-			t.Errorf("with %s, its state is %q", field, got)
-		}
 	}
 }
