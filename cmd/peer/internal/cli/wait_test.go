@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -114,4 +115,15 @@ func TestGetWatches(t *testing.T) {
 	if o := f.run(t, "get", "pods", "-w", "-o", "name"); o.out != "pod/web\npod/web\n" {
 		t.Errorf("by name: %q", o.out)
 	}
+}
+
+func TestWaitDoubtsTheOldStateOfAMachineThatReturns(t *testing.T) {
+	f := watching(podAt("blocked", "ready", stepIs("ready", "waiting")), podAt("converged", "ready", stepIs("ready", "done")))
+	var isBack atomic.Bool
+	f.machines = func() (*apiv1.MachinesResponse, error) {
+		return &apiv1.MachinesResponse{Machines: []*apiv1.MachineInfo{{Name: "m2", Alive: isBack.Swap(true)}}}, nil
+	}
+
+	f.run(t, "wait", "web", "--timeout", "1s").wantErr(t, exit.TimedOut, "is not ready")
+	f.run(t, "wait", "web").wantOut(t) // no machine is silent now
 }

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // WaitCommand returns `peer wait`.
@@ -25,7 +26,8 @@ func WaitCommand(c *command.Parts) *cobra.Command {
 			"their lifecycle is done. With completed, wait until all containers of a pod have exited successfully. Write\n" +
 			"the kind of an object that does not exist yet, as in deployment/web. If a container has failed permanently, return\n" +
 			"an error at once. On a timeout, print the reason and exit with code 124.\n\n" +
-			"A project is ready when its apps are, and its jobs that run once have succeeded.",
+			"A project is ready when its apps are, and its jobs that run once have succeeded. If a silent machine returns\n" +
+			"during the wait, its pods are checked again five seconds later.",
 		Example:           "  peer wait shop\n  peer wait web --for ready --timeout 2m\n  peer wait migration --for completed --timeout 10m",
 		Args:              command.ObjectArgs(1, -1),
 		ValidArgsFunction: c.Complete.Objects,
@@ -74,6 +76,8 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 		return err
 	}
 	defer states.Close()
+
+	back := comeback{peer: c.Conn.Peer()}
 	for existed := false; states.Receive(); {
 		state := states.Msg()
 		met, err := client.Holds(state, condition)
@@ -81,6 +85,9 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 		case met && state.GetGone() && !existed:
 			noteNeverExisted(ctx, c, client.KeyOf(key))
 			return nil
+		case met && back.isDoubtful(ctx, state):
+			wake.After(ctx, reportTime)
+			return waitFor(ctx, c, key, condition)
 		case err != nil || met:
 			return err
 		case state.GetGone() && existed:
@@ -88,6 +95,7 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 		case state.GetGone():
 			sayMissing(ctx, c, client.KeyOf(key))
 		}
+		back.observe(ctx, state)
 		existed = existed || !state.GetGone()
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < deadlineSlack {
