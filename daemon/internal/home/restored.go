@@ -10,15 +10,19 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// restoredFile is in the data directory from a restore until [FinishRestore] has succeeded.
+// restoredFile is in the data directory from a restore until [FinishRestore] begins.
 const restoredFile = "restored"
 
 // FinishRestore withdraws the old machines' requests to upgrade, once after a restore. New machines with their names would follow
 // them, although no backup holds a release.
 func FinishRestore(ctx context.Context, data string, core *peer.Driver) error {
-	marker := filepath.Join(data, restoredFile)
-	if _, err := os.Stat(marker); errors.Is(err, fs.ErrNotExist) {
+	// There is only one attempt, since a later start may belong to a new upgrade.
+	err := os.Remove(filepath.Join(data, restoredFile))
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 
 	var edits []peer.Edit
@@ -34,7 +38,7 @@ func FinishRestore(ctx context.Context, data string, core *peer.Driver) error {
 			return answer.Err
 		}
 	}
-	return os.Remove(marker)
+	return nil
 }
 
 // withoutUpgrades returns the edits that remove all requests to upgrade.
