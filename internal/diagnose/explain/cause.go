@@ -169,12 +169,7 @@ func (e steps) silent(s engine.Seen) (string, finding.Remedy) {
 		return sentence + "; " + reason.Sentence, reason.Remedy
 	}
 
-	remedy := finding.ForCode(api.MachineSilent)
-	if !e.hasQuorum() {
-		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. %s",
-			e.scene.Self, s.Eval.Silent, remedy.Text)
-	}
-	return sentence, remedy
+	return sentence, e.silenceRemedy(s.Eval.Silent)
 }
 
 // running says how long a step has been running and how long it usually takes. That distinguishes a step that
@@ -257,12 +252,17 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 		sentence += "; another machine will take over when this one is declared silent"
 	}
 
+	return sentence, e.silenceRemedy(machine)
+}
+
+// silenceRemedy returns the remedy for a silent machine. Without a quorum, this machine may be the one that is cut off.
+func (e steps) silenceRemedy(machine string) finding.Remedy {
 	remedy := finding.ForCode(api.MachineSilent)
 	if !e.hasQuorum() {
 		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. %s",
-			e.scene.Self, s.Eval.Silent, remedy.Text)
+			e.scene.Self, machine, remedy.Text)
 	}
-	return sentence, remedy
+	return remedy
 }
 
 // isRemote matches the member with a name if it is alive and has no connection with this one, so that its silence means nothing.
