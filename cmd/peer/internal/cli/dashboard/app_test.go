@@ -110,5 +110,8 @@ func TestTheFormReusesOnlyASiteThatServesNothingElse(t *testing.T) {
 		if !got.Edits[0].GetMustNotExist() || got.Edits[1].GetMustNotExist() == (name == "left over") {
 			t.Errorf("%s: %v", name, got.Edits)
 		}
+		if unset := got.Edits[1].GetUnset(); len(unset) > 0 {
+			t.Errorf("%s: the site loses %v", name, unset)
+		}
 	}
 }

@@ -48,7 +48,9 @@ func (e existing) reuseLeftovers(t *web.Translation) {
 		_, exists := e[key]
 		switch {
 		case key == siteKey && hasSite:
-			edit.Unset = slices.DeleteFunc([]string{hostsField, emailField}, api.Fields(edit.GetFields()).Has)
+			if !api.Fields(edit.GetFields()).Has(hostsField) { // with a host name, it keeps HTTPS
+				edit.Unset = []string{hostsField, emailField}
+			}
 		case secret.Is(key) && exists:
 			note("%s exists; these values replace those with the same names, for every app that uses them", key)
 		default:
