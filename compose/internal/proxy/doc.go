@@ -2,4 +2,7 @@
 //
 // The settings come from a service's command, environment, ports and mounted files. If some of them can't be read, they may restrict
 // anything, so no route is public.
+//
+// A route is also left out if its entry point is unpublished, bound to one address or only redirects; if TLS options may ask for a
+// client certificate; or if a router with a higher priority gets its requests.
 package proxy

@@ -189,10 +189,11 @@ var at = time.Date(2026, 3, 14, 15, 9, 26, 0, time.UTC)
 
 // typed is one command line, its input, and its environment.
 type typed struct {
-	args []string
-	in   io.Reader
-	env  map[string]string
-	ctx  context.Context
+	args  []string
+	in    io.Reader
+	env   map[string]string
+	ctx   context.Context
+	width int // of the terminal; 0 for a pipe
 }
 
 // outcome is the result of a command.
@@ -236,6 +237,7 @@ func (line typed) run(socket string, out, errs io.Writer) int {
 	}
 	env := func(name string) string { return line.env[name] }
 	term := &terminal.Terminal{In: line.in, Out: out, Errs: errs, Clock: terminal.Clock{Now: func() time.Time { return at }}}
+	term.Width = line.width
 	c := command.NewParts(command.Build{}, term, env, local.ThisComputer())
 	return runLine(line.ctx, c, append([]string{"--socket", socket, "--as", "alice"}, line.args...))
 }
@@ -275,4 +277,10 @@ func (o outcome) wantErr(t *testing.T, code int, parts ...string) {
 			t.Errorf("the message lacks %q:\n%s", p, o.errs)
 		}
 	}
+}
+
+// onTerminal runs a command line as a person does.
+func (f *fake) onTerminal(t *testing.T, line string) outcome {
+	t.Helper()
+	return execute(t, f.serve(t), typed{args: strings.Fields(line), width: 120})
 }

@@ -18,7 +18,8 @@ import (
 
 func TestAWriteIsRefusedIfItsNameMayMeanSomethingElse(t *testing.T) {
 	var got *apiv1.ApplyRequest
-	f, home := having(taker(&got), "secret/db secret/staging/registries pod/shop/web pod/blog/web", "config/old job/blog"), t.TempDir()
+	f := having(taker(&got), "secret/db secret/staging/registries pod/shop/web pod/blog/web", "config/old volume/v job/blog")
+	home := t.TempDir()
 	file := filepath.Join(home, "compose.yaml")
 	if err := os.WriteFile(file, []byte("name: shop\nservices: {web: {image: localhost/a:1}}\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -30,6 +31,7 @@ func TestAWriteIsRefusedIfItsNameMayMeanSomethingElse(t *testing.T) {
 		"delete secret/db":                  "write secret/staging/db or secret/default/db",
 		"secret rm registries":              "write secret/default/registries or secret/staging/registries",
 		"rollback config/old":               "write config/staging/old or config/default/old",
+		"volume discard volume/v m1/1":      "write volume/staging/v or volume/default/v",
 		"stop shop":                         "write namespace/shop",
 		"restart shop":                      "write namespace/shop",
 		"switch shop stopped":               "write namespace/shop",
@@ -105,13 +107,15 @@ func TestAQuestionTakesTheOnlyObjectOfAName(t *testing.T) {
 	for line, want := range map[string]string{
 		"m2": "machine/m2", "web": "deployment/shop/web", "web -n a": "pod/a/web", "db": "pod/db", "old": "pod/old",
 	} {
-		if o := f.run(t, strings.Fields("why "+line)...); !strings.Contains(o.out, "about "+want) {
+		if o := f.onTerminal(t, "why "+line); !strings.Contains(o.out, "about "+want) {
 			t.Errorf("why %s: %+v", line, o)
 		}
 	}
 	for _, verb := range []string{"status", "history"} {
-		f.run(t, verb, "m2").wantErr(t, exit.OK, "note: this is machine/m2")
+		f.onTerminal(t, verb+" m2").wantErr(t, exit.OK, "note: this is machine/m2")
 	}
+	f.run(t, "why", "web").wantErr(t, exit.Blocked, "another namespace has")
+	f.onTerminal(t, "why web --strict").wantErr(t, exit.Blocked, "another namespace has")
 }
 
 func TestAMistypedNameListsAllObjectsOnce(t *testing.T) {

@@ -110,7 +110,6 @@ func TestADefaultNamespacePlacesNames(t *testing.T) {
 		{"delete pod/web -n shop", "", "pod/shop/web"},
 		{"delete pod web -n default", "", "pod/web"},
 		{"secret rm registries", "", "secret/registries"},
-		{"apply -f -", strings.Replace(spec, "name: c", "name: registries", 1), "config/registries"},
 		{"button: delete web", "", "pod/web"},
 		{"secret rm db", "", "secret/shop/db"},
 		{"secret rm secret/db", "", "secret/shop/db"},
@@ -124,6 +123,7 @@ func TestADefaultNamespacePlacesNames(t *testing.T) {
 		}
 	}
 	f.inContext(t, home, spec, "apply -f -").wantErr(t, exit.OK, "are in shop, your default")
+	f.inContext(t, home, strings.Replace(spec, "name: c", "name: registries", 1), "apply -f -").wantErr(t, exit.Error, "the whole cluster")
 	f.inContext(t, home, exported, "apply -f - -n blog").wantErr(t, exit.Error, "but -n names blog")
 
 	if o := f.inContext(t, home, "", "get pods -o name"); o.out != "pod/shop/web\n" {

@@ -157,9 +157,9 @@ func echoKey(r *apiv1.LogsRequest, s *connect.ServerStream[apiv1.LogLine]) error
 
 func TestLogsFindTheOnlyAppOfAName(t *testing.T) {
 	f := having(&fake{logs: echoKey}, "pod/shop/api service/shop/api pod/shop/shop pod/shop/db pod/blog/db", "")
-	f.run(t, "logs", "api").wantOut(t, "(shop/api)")
-	f.run(t, "logs", "shop").wantOut(t, "(shop/)")
-	f.run(t, "logs", "db").wantErr(t, exit.Error, "pod/blog/db", "pod/shop/db")
+	f.onTerminal(t, "logs api").wantOut(t, "(shop/api)")
+	f.onTerminal(t, "logs shop").wantOut(t, "(shop/)")
+	f.onTerminal(t, "logs db").wantErr(t, exit.Error, "pod/blog/db", "pod/shop/db")
 }
 
 func TestAnAppLeadsToItsVolume(t *testing.T) {

@@ -144,6 +144,8 @@ func (r *Resolver) qualify(kind api.Table, name string) string {
 func (r *Resolver) OfKind(ctx context.Context, kind, name string) (*apiv1.Key, error) {
 	if !strings.HasPrefix(name, strings.ToLower(kind)+"/") {
 		name = r.qualify(kinds.Catalog().Table(kind), name)
+	} else if _, err := r.parseWithKind(ctx, kinds.Catalog(), name, r.hasExisted); err != nil { // a deleted volume still has data
+		return nil, err
 	}
 	return r.OneObject(ctx, []string{name})
 }

@@ -31,6 +31,9 @@ func (r *Resolver) parseProject(ctx context.Context, args []string) (projectName
 	if !hasKind {
 		return projectName{fromCompose(word), true}, word != ""
 	}
+	if word == "ns" && anyWorkload(ctx, api.Key{Namespace: word, Name: name}, r.hasExisted) { // an app of the project ns
+		return projectName{}, false
+	}
 	kind, _ := r.kindOrCounterpart(ctx, word)
 	return projectName{fromCompose(name), false}, selector.Is(api.Key{Kind: kind.Name}) && name != "" && !strings.Contains(name, "/")
 }

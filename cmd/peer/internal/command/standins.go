@@ -48,8 +48,13 @@ func (r *Resolver) standIn(key api.Key) []string {
 	return []string{FullName(key)}
 }
 
-// namesake returns the only object with a bare name that no workload of the chosen namespace has had.
+// namesake returns the only object with a bare name that no workload of the chosen namespace has had. It guesses only on a
+// terminal, since a script must not take another object for the app that it checks.
 func (r *Resolver) namesake(ctx context.Context, args []string) (api.Key, bool) {
+	if r.term.Width == 0 {
+		return api.Key{}, false
+	}
+
 	key, ok := r.WithoutKind(ctx, args)
 	if !ok || strings.Contains(args[0], "/") || anyWorkload(ctx, key, r.exists) {
 		return api.Key{}, false

@@ -50,7 +50,7 @@ func StatusCommand(c *command.Parts) *cobra.Command {
 				return cmp.Or(err, byStates(strict, objects))
 			}
 
-			key, err := c.Keys.SomeObjects(cmd.Context(), c.Keys.OrNamesake(cmd.Context(), args))
+			key, err := c.Keys.SomeObjects(cmd.Context(), withStandIn(cmd.Context(), c, args, strict))
 			if err != nil {
 				return err
 			}

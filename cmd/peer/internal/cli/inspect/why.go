@@ -42,7 +42,7 @@ func WhyCommand(c *command.Parts) *cobra.Command {
 				return q.explainWorst(ctx, c, cmp.Or(project, c.Keys.Namespace()))
 			}
 
-			key, err := c.Keys.OneObject(ctx, c.Keys.OrNamesake(ctx, args))
+			key, err := c.Keys.OneObject(ctx, withStandIn(ctx, c, args, q.strict))
 			if err != nil {
 				return err
 			}
@@ -124,4 +124,12 @@ func worstObject(objects []*apiv1.ObjectState) *apiv1.Key {
 		}
 	}
 	return nil
+}
+
+// withStandIn lets another object answer for a name. A strict check takes only the deployment that runs the named service.
+func withStandIn(ctx context.Context, c *command.Parts, args []string, strict bool) []string {
+	if strict {
+		return c.Keys.OrHost(ctx, args)
+	}
+	return c.Keys.OrNamesake(ctx, args)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,7 +57,7 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 				if key, err = filepath.Abs(key); err != nil {
 					return err
 				}
-			} else if len(args) == 0 {
+			} else if _, err := os.Stat(all.Named[known].KeyFile); err == nil && len(args) == 0 {
 				key = all.Named[known].KeyFile
 			}
 			signers, err := signersOf(cmd.Context(), c, key, to.Addresses)

@@ -243,7 +243,8 @@ func sayInvitation(c *command.Parts, got *apiv1.ChangeUserResponse) error {
 const tokenHelp = "" +
 	"Print a token. With it in $" + command.TokenEnv + ", commands need nothing else to reach the cluster. No machine has it.\n" +
 	"A token can't be changed; `peer user remove NAME` ends it early. If it is limited to one namespace, that is its\n" +
-	"default for names and specs. Lists show all that it may read.\n\n" +
+	"default for names and specs. Lists show all that it may read. To logs and rollback --with-data, the\n" +
+	"namespace's name means the whole project, even if an app has it too.\n\n" +
 	"Running commands end when the token expires. Commands fail if $PEER_SOCKET is set too.\n\n" +
 	rolesHelp
 

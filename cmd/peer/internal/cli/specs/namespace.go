@@ -14,6 +14,9 @@ import (
 func place(keys *command.Resolver, kinds *api.Catalog, namespace string, spec api.Spec) (api.Key, error) {
 	if spec.OmitsNamespace() {
 		spec.Key = keys.Place(spec.Key, namespace)
+		if spec.Key.Namespace != namespace {
+			return spec.Key, fmt.Errorf("%s may be meant for the whole cluster; give it namespace: default, or namespace: %s", spec.Key, namespace)
+		}
 		moveDependencies(kinds, spec)
 	}
 	return spec.Key, keys.CheckGiven(spec.Key)
