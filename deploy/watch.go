@@ -148,7 +148,8 @@ func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) st
 
 	changed := map[string]bool{} // workloads whose pods are starting
 	for _, p := range pods {
-		if !w.old[revision(p)] || p.GetObject().GetVerdict() != "converged" {
+		awaitsDependency := trouble(p).GetStep() == "objects" // it can't come to the help of a pod that fails
+		if !awaitsDependency && (!w.old[revision(p)] || p.GetObject().GetVerdict() != "converged") {
 			changed[cmp.Or(client.ParentID(p.GetObject()), p.GetObject().GetId())] = true
 		}
 	}
