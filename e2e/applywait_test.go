@@ -25,6 +25,7 @@ func TestApplyWaitSucceedsOnlyIfTheChangeRuns(t *testing.T) {
 	c.must(t, 1, "roll", "web", "50%")
 	says(t, apply(web("--lines=1"), "2m"), "exit code 0", "1 of 2 pods run the new revision")
 	c.must(t, 1, "roll", "web", "100%")
+	says(t, c.ask(t, 1, "", "exec", "web", "sh", "-c", "hostname").err, "put -- before")
 	says(t, apply(web("--no-such-flag"), "3m"), "exit code 1", "the rollout failed")
 
 	says(t, apply(`{kind: Site, name: web, spec: {to: "web:8080", pool: missing}}`, "2s"), "exit code 124", "missing")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -114,6 +115,13 @@ func stringOf(n ast.Node) string {
 	return computed
 }
 
+// noPeer returns a context in which no call reaches a peer.
+func noPeer() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
 // parse does all that the program does with a command line before it runs the command.
 func (s suggestion) parse() error {
 	words, err := shellwords.Parse(filledIn.ReplaceAllString(s.line, computed))
@@ -127,6 +135,7 @@ func (s suggestion) parse() error {
 	}
 
 	cmd, rest, _ := wholeRoot().Find(words) // an unknown command stays in rest
+	cmd.SetContext(noPeer())
 	if _, refused := otherwise[cmd.Name()]; refused && cmd.DisableFlagParsing {
 		return errors.New("the command only prints a hint")
 	}

@@ -166,3 +166,13 @@ func TestDependenciesMoveWithTheirSpec(t *testing.T) {
 		t.Errorf("it depends on %s", names)
 	}
 }
+
+func TestKindAndNameWorkBeforeOtherArguments(t *testing.T) {
+	for _, line := range []string{"scale deployment web --replicas 2", "scale deploy web 2", "roll deploy web 50%", "stop deploy web"} {
+		var got *apiv1.ApplyRequest
+		having(taker(&got), "deployment/web", "").typing(t, line, "").wantOut(t)
+		if editedKeys(got) != "deployment/web" {
+			t.Errorf("%s changes %s", line, editedKeys(got))
+		}
+	}
+}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -57,6 +58,11 @@ func rootCommand(c *command.Parts) *cobra.Command {
 	addCommands(c, root)
 	root.AddCommand(habitCommands(c)...)
 	addNamespaceFlags(c.Keys, root)
+	for _, cmd := range root.Commands() {
+		if slices.Contains([]string{"scale", "roll", "switch", "stop", "start", "forward", "port-forward"}, cmd.Name()) {
+			c.Keys.AcceptKindAndName(cmd)
+		}
+	}
 	return root
 }
 

@@ -50,10 +50,14 @@ var (
 	flagWrong   = regexp.MustCompile(`^invalid argument "(.*)" for "(?:-., )?(--\S+)" flag: (.*)$`)
 )
 
+const keepsVolumes = "it keeps the volumes; `peer volume ls` lists them, and `peer volume rm PROJECT/NAME` deletes one"
+
 // flagHabits says what to use here in place of flags that other tools have.
 var flagHabits = map[string]string{
 	"up -p":          "write -n PROJECT",
 	"down -p":        "write -n PROJECT",
+	"down -v":        keepsVolumes,
+	"down --volumes": keepsVolumes,
 	"ps -f":          "write -n PROJECT for the pods of one project",
 	"--all":          "name the objects, or a file with -f",
 	"--dry-run":      "it can't tell its result beforehand, so nothing was done",

@@ -16,5 +16,6 @@ func (c *Connection) URLNote() string {
 		machine = number + " --name " + name
 	}
 	return fmt.Sprintf("a lab's URLs work only inside it: `peer lab exec %s -- curl URL`\n"+
+		"for a host name, add `--connect-to ::localhost:`\n"+
 		"for your browser: `peer --lab %s forward APP 8080:PORT`, then localhost:8080", machine, c.Lab)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -145,4 +146,18 @@ func ExactArgs(n int, what string) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// AcceptKindAndName lets a command whose first argument is an object take KIND NAME, if it would otherwise refuse its arguments.
+func (r *Resolver) AcceptKindAndName(cmd *cobra.Command) {
+	check, run := cmd.Args, cmd.RunE
+	join := func(args []string) []string {
+		if len(args) < 2 || check(cmd, args) == nil {
+			return args
+		}
+		return slices.Concat(r.WithKind(cmd.Context(), args[:2]), args[2:])
+	}
+
+	cmd.Args = func(cmd *cobra.Command, args []string) error { return check(cmd, join(args)) }
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, join(args)) }
 }

@@ -16,6 +16,7 @@ import (
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
@@ -42,7 +43,13 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 			if err := completeExec(cmd.Context(), c, start); err != nil {
 				return err
 			}
-			return runExec(cmd.Context(), c, start, stdin || start.GetTty())
+
+			err = runExec(cmd.Context(), c, start, stdin || start.GetTty())
+			isRefused := client.Is(err, api.NotFound) || client.Is(err, api.Invalid)
+			if isRefused && cmd.Flags().Changed("container") && cmd.ArgsLenAtDash() < 0 {
+				c.Term.Say("note: if -c belongs to the command, put -- before that: `peer exec %s -- %s -c …`", args[0], args[1])
+			}
+			return err
 		},
 	}
 	cmd.Flags().StringVarP(&start.Container, "container", "c", "", "the container (default: the only one without a role)")
