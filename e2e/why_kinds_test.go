@@ -134,7 +134,7 @@ func volumeCauses() []cause {
 				check(t, os.Remove(c.data(t, 1, "why-data-gone", "home").GetDir()))
 				c.apply(t, 1, "alice", having("type: directory, every: 1h")(key)) // otherwise it is noticed within a minute
 			},
-			says: `: hold: its data is missing: .*why-data-gone`, todo: "peer volume restore",
+			says: ` must be restored, unless a disk of m. is not mounted; its data is missing: .*why-data-gone`, todo: "peer volume restore",
 		}, {
 			name: "backup without keys", kind: "volume", spec: having(`type: directory, snapshot: false, backup: {to: "s3://s3.invalid/b", secret: why-keys}`),
 			stage: beside("secret/why-keys", "generate: {password: 8}"),
