@@ -151,9 +151,14 @@ func (s Session) checkRevision(o *apiv1.Object, rev string) error {
 			key, o.GetRev(), rev)
 	}
 
+	if fields.String("lifecycle.target") == api.TargetStopped {
+		s.Say("warning: %s is stopped, so no pod has tried the change; start it with `peer start %[1]s`", key)
+		return nil
+	}
+
 	isHeld := fields.Bool("lifecycle.paused") || (fields.Has("lifecycle.percent") && fields.Int("lifecycle.percent") < 100)
 	updated, replicas := status.Int("status.updated"), status.Int("status.replicas")
-	if !isHeld || updated >= replicas || fields.String("lifecycle.target") == api.TargetStopped {
+	if !isHeld || updated >= replicas {
 		return nil
 	}
 

@@ -27,6 +27,8 @@ func TestApplyWaitSucceedsOnlyIfTheChangeRuns(t *testing.T) {
 	c.must(t, 1, "roll", "web", "100%")
 	says(t, c.ask(t, 1, "", "exec", "web", "sh", "-c", "hostname").err, "put -- before")
 	says(t, apply(web("--no-such-flag"), "3m"), "exit code 1", "the rollout failed")
+	c.must(t, 1, "stop", "web")
+	says(t, apply(web("--lines=2"), "2m"), "exit code 0", "is stopped, so no pod has tried the change")
 
-	says(t, apply(`{kind: Site, name: web, spec: {to: "web:8080", pool: missing}}`, "2s"), "exit code 124", "missing")
+	says(t, apply(`{kind: Site, name: web, spec: {to: "web:8080", pool: missing}}`, "2s"), "exit code 124", "has not ended")
 }
