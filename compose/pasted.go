@@ -74,7 +74,7 @@ func (noFiles) Load(_ context.Context, path string) (string, error) {
 	return "", computer.NotPasted(path)
 }
 
-// checkPasted reports what the confined loader has skipped.
+// checkPasted reports the settings that the confined loader has skipped.
 func checkPasted(model map[string]any) error {
 	if included, _ := model["include"].([]any); len(included) > 0 {
 		return fmt.Errorf("include: %w", computer.NotPasted("the other file"))

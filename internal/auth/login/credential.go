@@ -22,7 +22,7 @@ const (
 	invitationPrefix = "sti1-"
 )
 
-// RecoveryLabel precedes the text of a recovery key, so that nobody passes it on as an invitation. The key also works without it.
+// RecoveryLabel precedes the text of a recovery key, so that it is not mistaken for an invitation. The key also works without it.
 const RecoveryLabel = "SECRET-RECOVERY-KEY-"
 
 const (

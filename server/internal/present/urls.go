@@ -16,7 +16,7 @@ import (
 )
 
 // URLs finds where clients outside the cluster reach objects. An object's URLs follow from its own namespace and from the
-// machines, so whoever may read the object may read them. Use it only between two turns of the core.
+// machines, so any user who may read the object may read them. Use it only between two turns of the core.
 type URLs struct {
 	core      *peer.Core
 	namespace string

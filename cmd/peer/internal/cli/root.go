@@ -22,13 +22,13 @@ const rootHelp = `Starling runs containers on a cluster of peers. Every machine 
 no leader. Any manager accepts any command. A member runs pods, but can't change the cluster.
 
   peer deploy       run the Compose file or the Dockerfile of this directory
-  peer apps         see what runs, at which URL, and what is wrong
+  peer apps         list the problems, and the apps with their URLs
   peer why          explain the worst problem
   peer logs NAME    read the output of an app
 
 A NAME is an app (web), a project (shop), or an app of a project (shop/web, or web -n shop). A project is a
-namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME. On a terminal, status, why, logs, history and
-events also take its bare name, if nothing else has that.
+namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME. On a terminal, status, why, history and events
+also take its bare name, if that is unique.
 
 Each peer answers from its own copy of the cluster, and names the machines that it can't reach on standard error.
 Tables fit a terminal; pipes and -o wide get whole values. TERM=dumb turns off colours and progress lines.

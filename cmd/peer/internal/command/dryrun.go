@@ -43,7 +43,7 @@ func (c *Parts) AddDryRunFlag(cmd *cobra.Command) {
 // DryRun reports whether the command must not change anything.
 func (c *Parts) DryRun() bool { return bool(c.dryRun) }
 
-// Plan prints what a change set would do, as text or in an output format.
+// Plan prints the plan of a change set, as text or in an output format.
 func (c *Parts) Plan(ctx context.Context, req *apiv1.ApplyRequest, output string) (*apiv1.PlanResponse, error) {
 	plan, err := volumes.Plan(ctx, c.Conn.Peer(), req)
 	if err != nil {

@@ -103,7 +103,7 @@ func userAddCommand(c *command.Parts) *cobra.Command {
 		Use: "add NAME --key FILE", Short: "Add a person, or give one more keys",
 		Long: "Add a person with public SSH keys, and print the command with which they log in.\n\n" +
 			"The first user is an admin, and turns users on permanently. The command then also prints a recovery key,\n" +
-			"which begins with " + login.RecoveryLabel + " on a terminal. Send that to nobody.\n\n" + rolesHelp,
+			"which begins with " + login.RecoveryLabel + " on a terminal. Never share that key.\n\n" + rolesHelp,
 		Example: "  peer user add alice --key alice.pub\n  peer user add bob --key bob.pub --role operator --namespace shop",
 		Args:    command.ExactArgs(1, "one user"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -196,7 +196,7 @@ func addFirstUser(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserRe
 	recovery.Seed = private.Seed()
 	c.Term.Say("user/%s added, with the role admin.\n", req.GetName())
 	err = sayInvitation(c, got)
-	c.Term.Say("\n-------- SECRET: store this offline, and send it to nobody --------\n"+
+	c.Term.Say("\n-------- SECRET: store this offline, and never share it --------\n"+
 		"The recovery key is for the day on which no admin can log in. In $%s, it acts as an admin.\n"+
 		"No machine has it, and it is shown only now.\n", command.TokenEnv)
 	if c.Term.Width > 0 { // a script may pass the key to an older program, which rejects the label

@@ -47,7 +47,7 @@ func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, 
 	return specs, edits, project, err
 }
 
-// projectEdits adds a project's objects to some specs. It also returns the edits that apply them all, and delete what is gone.
+// projectEdits adds a project's objects to some specs. It also returns the edits that apply them all, and delete the pruned ones.
 func projectEdits(
 	ctx context.Context, peer *client.Client, project *compose.Project, specs []specFile, prune bool,
 ) ([]specFile, []*apiv1.Edit, error) {

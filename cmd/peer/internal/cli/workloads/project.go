@@ -101,7 +101,7 @@ type goal struct {
 	condition string
 }
 
-// projectGoals returns what a condition means for each app of a project. A job that runs once must have ended for the project
+// projectGoals returns the condition to await for each app of a project. A job that runs once must have ended for the project
 // to be ready. Other jobs only count for a deletion.
 func projectGoals(ctx context.Context, c *command.Parts, project, condition string) ([]goal, error) {
 	apps, err := appsOf(ctx, c, project)

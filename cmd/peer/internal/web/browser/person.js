@@ -1,4 +1,4 @@
-// What a person does on a page, for the tests that deploy.
+// A user's actions on a page, for the tests that deploy.
 import assert from "node:assert/strict";
 
 export function personAt(page) {
