@@ -78,7 +78,7 @@ func (d Device) change(c pair.Command, e entry, s pair.Status) error {
 	case c == pair.Demote:
 		return whileBusy(func() error { return setup("secondary", minor) })
 	case c == pair.Detach && s.Disk != pair.Diskless:
-		return detach(e, s)
+		return d.detach(e, s)
 	case c == pair.Resume && s.Frozen:
 		return setup("resume-io", minor)
 	case c == pair.Resize:
@@ -87,20 +87,6 @@ func (d Device) change(c pair.Command, e entry, s pair.Status) error {
 		return d.remove(e)
 	}
 	return nil
-}
-
-// detach first lets a primary finish its I/O. The kernel panics if a request succeeds after DRBD has aborted it.
-func detach(e entry, s pair.Status) error {
-	minor := strconv.Itoa(e.Minor)
-	if s.Primary {
-		if err := setup("suspend-io", minor); err != nil {
-			return err
-		}
-		if err := whileBusy(func() error { return checkIdle(e.Minor) }); err != nil {
-			return err
-		}
-	}
-	return setup("detach", minor, "--force")
 }
 
 func (d Device) format() error {

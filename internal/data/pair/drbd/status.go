@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"starling.dev/starling/internal/data/pair"
 )
 
@@ -36,17 +34,6 @@ func (d Device) Status() (pair.Status, error) {
 	sectors, _ := strconv.ParseInt(strings.TrimSpace(string(size)), 10, 64)
 	s.Size = sectors * 512
 	return s, nil
-}
-
-// checkIdle fails while a device has requests at its own disk.
-func checkIdle(minor int) error {
-	proc, err := os.ReadFile(procFile)
-	_, device, _ := strings.Cut(string(proc), fmt.Sprintf("\n%2d: cs:", minor))
-	_, pending, _ := strings.Cut(device, " lo:")
-	if err == nil && !strings.HasPrefix(pending, "0 ") {
-		return fmt.Errorf("its disk has not finished its I/O: %w", unix.EBUSY)
-	}
-	return err
 }
 
 // parseDevices returns the devices in the text of /proc/drbd, by number.
