@@ -66,7 +66,7 @@ func (r Request) ended(err error) state {
 	return state{Request: r, Phase: Done}
 }
 
-// Config connects an Upgrader to its peer. All fields are required.
+// Config connects an Upgrader to its peer. All fields but Accept are required.
 type Config struct {
 	Releases
 	Process       Process
@@ -81,6 +81,8 @@ type Config struct {
 	// Changed is called when the result of Report has changed.
 	Changed func()
 	Log     *slog.Logger
+	// Accept fails if a program, whose signature is valid, must not be tried.
+	Accept func(ctx context.Context, program string) error
 }
 
 // Upgrader is the part of a peer that waits for its machine's turn, and prepares the trial.
@@ -215,7 +217,7 @@ func (u *Upgrader) unpack(id *apiv1.Release) error {
 	return os.Chmod(path, 0o755)
 }
 
-// runs checks that the candidate can be executed, while the old peer still runs.
+// runs checks that the candidate can be executed and is accepted, while the old peer still runs.
 func (u *Upgrader) runs(ctx context.Context, r Request) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
@@ -227,6 +229,9 @@ func (u *Upgrader) runs(ctx context.Context, r Request) error {
 	}
 	if !slices.Contains(strings.Fields(string(out)), r.To) {
 		return fmt.Errorf("the new program calls itself %q", bytes.TrimSpace(out))
+	}
+	if u.cfg.Accept != nil {
+		return u.cfg.Accept(ctx, u.cfg.Process.candidate())
 	}
 	return nil
 }

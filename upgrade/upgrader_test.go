@@ -44,6 +44,14 @@ func TestOnlyTheRequestedVersionRuns(t *testing.T) {
 	}
 }
 
+func TestARefusedProgramIsNotTried(t *testing.T) {
+	u, r := offered(t, "2")
+	u.cfg.Accept = func(_ context.Context, program string) error { return fmt.Errorf("%s is too old", program) }
+	if err := u.prepare(t.Context(), r); fmt.Sprint(err) != u.cfg.Process.candidate()+" is too old" {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestNoRequestBlocksLaterOnes(t *testing.T) {
 	u, r := offered(t, "2")
 	r.Check, r.Number = math.MaxInt64, math.MaxInt64

@@ -1,7 +1,10 @@
 package placed
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"os/exec"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -62,6 +65,27 @@ func (v *Volumes) Companions(ctx context.Context, key api.Key) ([]volume.State, 
 		}
 	})
 	return list, err
+}
+
+// AcceptProgram refuses a release without synchronous volumes while the cluster has one. That would write to an image without DRBD,
+// and its voter would forget the disks.
+func (v *Volumes) AcceptProgram(ctx context.Context, program string) error {
+	var synced api.Key
+	err := v.Core.Query(ctx, func(c *peer.Core) {
+		for _, o := range c.Cluster(nil).Objects("Volume") {
+			if s := volume.Of(o); !o.Deleted && (s.Sync || s.Claim.Sync) {
+				synced = o.Key
+			}
+		}
+	})
+	if err != nil || synced.Name == "" {
+		return err
+	}
+
+	if err := exec.CommandContext(ctx, program, "load-drbd", "--help").Run(); err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("that release has no synchronous volumes; first turn sync off for %s, and wait for it", synced))
+	}
+	return nil
 }
 
 // addPrefetched adds the images that a machine keeps for a failover of synchronous volumes, with those volumes.

@@ -38,6 +38,7 @@ func loadAppArmorCommand() *cobra.Command {
 }
 
 // loadDRBDCommand loads the module for synchronous volumes. The systemd unit runs it before the peer, outside of the sandbox.
+// An upgrade recognizes a release with synchronous volumes by this command.
 func loadDRBDCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "load-drbd", Hidden: true, Args: cobra.NoArgs,
