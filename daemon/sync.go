@@ -70,7 +70,7 @@ func newSyncPorts(d *Daemon) *syncports.Table {
 	}
 }
 
-// checkSync returns what this machine lacks for synchronous volumes, apart from its rank, or nil.
+// checkSync fails if this machine can't keep synchronous volumes. It ignores the rank.
 func checkSync() error {
 	if err := drbd.Check(); err != nil {
 		return err
@@ -104,7 +104,15 @@ func removeDevices(ctx context.Context, cfg Config) error {
 	return volumes.WithSync(s, volumes.SyncConfig{}).Shutdown(ctx)
 }
 
-// isStuck reports whether the last peer was killed while it waited for a frozen device. It keeps the data directory until that is gone.
+// endStuckPeer removes the devices if one of them keeps a killed peer from releasing the data directory.
+func endStuckPeer(ctx context.Context, cfg Config) {
+	if isStuck(cfg) {
+		err := removeDevices(ctx, cfg)
+		cfg.Logger.Warn("a frozen volume has kept the last peer from ending, so the pods of synchronous volumes were killed", "error", err)
+	}
+}
+
+// isStuck reports whether the last peer was killed while it waited for a frozen device.
 func isStuck(cfg Config) bool {
 	pid, _ := store.Holder(cfg.home().StoreDir())
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
