@@ -34,6 +34,8 @@ type syncChecker struct {
 	// registers has the last known value of each volume's register, by ID, and stamps the highest recorded stamp of each disk.
 	registers map[string]pair.Register
 	stamps    map[string]uint64
+	// secrets holds those with which a home has connected.
+	secrets map[string]bool
 	// harmed holds the volumes of which a disk has failed, or was wiped or restored.
 	harmed map[api.Key]bool
 	// asking holds since when each volume has been asking for a person, after the storm.
@@ -42,7 +44,7 @@ type syncChecker struct {
 
 func newSyncChecker(w *World) *syncChecker {
 	return &syncChecker{
-		w: w, registers: map[string]pair.Register{}, stamps: map[string]uint64{},
+		w: w, registers: map[string]pair.Register{}, stamps: map[string]uint64{}, secrets: map[string]bool{},
 		harmed: map[api.Key]bool{}, asking: map[api.Key]time.Duration{},
 	}
 }
@@ -85,6 +87,14 @@ func (c *syncChecker) imageOf(model *pairtest.Image) *image {
 		}
 	}
 	return nil
+}
+
+// connects checks the rule itself. An old secret alone loses no write, since the partner also disconnects before it is recorded.
+func (c *syncChecker) connects(i *image, l pair.Link) {
+	if !l.Discard && c.secrets[l.Secret] {
+		c.w.fail(19, "%s connects with an old secret, so a disk that the register does not name may answer", i)
+	}
+	c.secrets[l.Secret] = true
 }
 
 func (c *syncChecker) resyncing(from, to *pairtest.Image, isFull bool) {

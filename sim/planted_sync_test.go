@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -44,6 +45,7 @@ func TestPlantedSyncBugs(t *testing.T) {
 		{"a drop does not disconnect", "a dropped copy returns, and the home's disk fails", 19, badImages{skips: pair.Disconnect}.plant},
 		{"the home resumes without a majority", "the home is cut off during a write", 19, decideAlone},
 		{"a partner connects before it is recorded", "the home's disk fails before the copy is confirmed", 19, recordLate()},
+		{"the secret stays", "the link breaks as the copy is confirmed", 19, badImages{secret: "old"}.plant},
 		{"a vote that timed out has failed", "the link breaks as the copy is confirmed", 19, trustTimeout},
 		{"a rebooted home continues alone", "the home's disk fails, and then both die", 19, misreading(func(m *machine, r *pair.Register) {
 			if m.powerCuts > 0 {
@@ -85,11 +87,12 @@ func unguarded(plant weakening) weakening {
 	}
 }
 
-// badImages skips a command, or misreports the status.
+// badImages skips a command, misreports the status, or always uses one secret.
 type badImages struct {
 	pair.Images
 	skips  pair.Command
 	status func(*pair.Status)
+	secret string
 }
 
 func (b badImages) plant(_ *machine, n *pair.Node) {
@@ -111,6 +114,11 @@ func (i badImage) Run(c pair.Command) error {
 		return nil
 	}
 	return i.Image.Run(c)
+}
+
+func (i badImage) Connect(l pair.Link) error {
+	l.Secret = cmp.Or(i.bug.secret, l.Secret)
+	return i.Image.Connect(l)
 }
 
 func (i badImage) Status() (pair.Status, error) {

@@ -196,6 +196,7 @@ func (i *image) Run(c pair.Command) error {
 func (i *image) Connect(l pair.Link) error {
 	i.disk.work()
 	i.disk.m.w.say("%s: connect", i)
+	i.disk.m.w.pairs.check.connects(i, l)
 	return i.Image.Connect(l)
 }
 
