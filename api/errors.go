@@ -217,7 +217,7 @@ var codes = []Code{
 	{ValueMissing, "An object uses a value of a config or secret that does not exist.", "Correct the name, or add the value with `peer apply` or `peer secret set`. The step then runs automatically."},
 	{ValueUnavailable, "A value of a config or secret has not reached this machine, or was erased.", "Bring back the machine on which it was set, or set it again."},
 	{VolumeAlone, "A synchronous volume has no copy now. Its pods go on, but it can't fail over.",
-		"Bring back the machine with its copy, or fix what the message names. Another machine replaces one that is silent for 5m."},
+		"Bring back the machine with its copy, or fix the cause in the message. Another machine replaces one that is silent for 5m."},
 	{VolumeConverting, "The pods of a volume are stopped while sync is turned on or off.",
 		"Wait. If it lasts, `peer why` of the volume names the cause, and the earlier value of sync starts the pods again."},
 	{VolumeFailed, "The file system of a volume has stopped after an I/O error, so its pods can't read or write.",

@@ -315,7 +315,7 @@ type MachineFacts struct {
 	Delegated bool
 	// NoMemoryCgroup is true if the kernel can't limit the memory of containers.
 	NoMemoryCgroup bool
-	// NoSync says what the machine lacks for synchronous volumes, with the remedy. It is empty if the machine can keep them.
+	// NoSync says why the machine can't keep synchronous volumes, with the remedy. It is empty if the machine can keep them.
 	NoSync string
 	// CDI has the names of the machine's CDI devices. Devices has its paths below /dev, or none if they are unknown.
 	CDI, Devices []string

@@ -32,7 +32,7 @@ type SyncConfig struct {
 	Address netip.Addr
 	// Guard protects the ports of the devices. A device connects only if it succeeds.
 	Guard func() error
-	// Check returns what the machine lacks for synchronous volumes, or nil.
+	// Check fails if the machine can't keep synchronous volumes.
 	Check     func() error
 	IsManager func(crdt.MachineID) bool
 	// Swap replaces the value of a volume's register at the voters if that equals old, and returns the value afterwards.

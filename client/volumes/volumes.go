@@ -254,7 +254,7 @@ func (v Volume) Recover(ctx context.Context, data string) error {
 // syncCopy is the role of the other disk of a synchronous volume.
 const syncCopy = "sync copy"
 
-// riskOf returns what a disk of a synchronous volume may lack, or "" for other data.
+// riskOf describes the writes that a disk of a synchronous volume may lack. It returns "" for other data.
 func riskOf(s volume.State, d *apiv1.VolumeData) string {
 	switch {
 	case d.GetRole() == "home" && s.Claim.Sync:

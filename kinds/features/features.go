@@ -42,7 +42,7 @@ func Latest() int { return Sync }
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
 
-// FieldNoSync says in the status of a machine what it lacks for synchronous volumes. Peers below [Sync] never report it.
+// FieldNoSync says in the status of a machine why it can't keep synchronous volumes. Peers below [Sync] never report it.
 const FieldNoSync = "status.loops.inventory.noSync"
 
 // Since returns the level that a peer needs for a path in an object of a kind, or 0 if all peers know it.

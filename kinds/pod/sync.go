@@ -21,7 +21,7 @@ func anySync(c lifecycle.Cluster, needs ...lifecycle.Need) bool {
 	})
 }
 
-// SyncLacks returns what the machines lack to make a volume synchronous. The users have the specs of pods.
+// SyncLacks returns the reasons why the machines can't make a volume synchronous. The users have the specs of pods.
 // Silence and a shortage of room pass, so they don't count.
 func SyncLacks(c lifecycle.Cluster, v volume.State, users []*lifecycle.Object) []string {
 	var unfit []string

@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// This file has the steps of a synchronous volume. Its disks decide what is safe; see package internal/data/pair.
+// This file has the steps of a synchronous volume. Package internal/data/pair decides which disk may be written.
 
 // Outputs of the step copy. They are stale unless the claim is synchronous.
 const (

@@ -119,7 +119,7 @@ func syncCause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepStat
 			f.Remedy = checkPair(v)
 		}
 	case step.Step == stepPrefetch && code != "":
-		f.Remedy = finding.Advise("Fix what the message names. Until then, the pods have to fetch their images after a failover.")
+		f.Remedy = finding.Advise("Fix the cause in the message. Until then, the pods have to fetch their images after a failover.")
 	case step.Step == "spread" && code != "" && v.Status.String(fieldSyncState) == host.SyncAlone:
 		f.Sentence = fmt.Sprintf("%s is alone: %s%s", v.Key, message, lastRefusal(of.Object))
 		f.Remedy = finding.Advise("Bring back, resume or add a manager that has DRBD and suits the volume's pods.")
@@ -136,7 +136,7 @@ func withoutCopy(s *lifecycle.Scene, v State, message string, f finding.Finding)
 	machine := cmp.Or(append([]string{Partner(v)}, v.copies("status.copies")...)...)
 	if machine == "" || s.Cluster.Member(machine).Alive {
 		f.Sentence = fmt.Sprintf("%s: %s", v.Key, message)
-		f.Remedy = finding.Advise("Fix what the message names, or run `peer doctor` on %s and on the machine for its copy.", v.Home())
+		f.Remedy = finding.Advise("Fix the cause in the message, or run `peer doctor` on %s and on the machine for its copy.", v.Home())
 		return f
 	}
 

@@ -32,7 +32,7 @@ type Facts struct {
 	LAN func() (netip.Prefix, error)
 	// Networks returns the machine's IPv4 networks. Optional.
 	Networks func() ([]netip.Prefix, error)
-	// CheckSync returns what the machine lacks for synchronous volumes, or nil.
+	// CheckSync fails if the machine can't keep synchronous volumes.
 	CheckSync func() error
 	// Faults returns the latest faults of the container runtime and the disks.
 	Faults         func() pressure.Faults

@@ -23,7 +23,7 @@ const (
 	loadRemedy = "restart the service starling, whose unit must be new enough to run `peer load-drbd`, and read its log"
 )
 
-// Check returns what this machine lacks to run DRBD for Starling, with the remedy, or nil. It only reads a few small files.
+// Check fails, with the remedy, if this machine can't run DRBD for Starling. It only reads a few small files.
 func Check() error { return thisMachine().check() }
 
 // Load loads the module and sets its helper. It changes nothing without the tools, or if others use DRBD on this machine.
