@@ -53,6 +53,8 @@ func TestPlantedSyncBugs(t *testing.T) {
 			}
 		})},
 		{"the UUIDs are not compared", "the home's disk fails, and then both die", 19, hideUUIDs},
+		{"a failed home continues", "the home's disk fails, and the copy is restored from a backup", 19,
+			misreading(func(_ *machine, r *pair.Register) { r.HomeFailed = false })},
 		{"writes resume before the kill", "the home is cut off during a write", 19, unguarded(killLate)},
 		{"a swap does not compare", "the home stalls before its swap", 19, swapBlindly},
 		{"a request is believed", "a late request reaches the only good disk", 19, misreading(func(m *machine, r *pair.Register) {

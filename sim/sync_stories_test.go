@@ -107,6 +107,16 @@ var stories = map[string]func(synced){
 		restore()
 		s.home.start()
 	},
+	"the home's disk fails, and the copy is restored from a backup": func(s synced) {
+		restore := s.spare.host.sync.disk.backUp()
+		s.spare.kill()
+		s.home.pause(2 * time.Second)
+		s.breakImage(s.home, pairtest.FailsAll)
+		s.runFor(5 * time.Second)
+		s.home.cutPower()
+		s.spare.cutPower()
+		restore()
+	},
 	"the voters change after the home has written alone": func(s synced) {
 		s.dropCopy()
 		s.home.kill()

@@ -136,7 +136,26 @@ func (k disk) remove(ctx context.Context) error {
 			return err
 		}
 	}
-	return k.Run(Remove)
+	if err := k.Run(Remove); err != nil {
+		return err
+	}
+
+	if status.Primary && status.failed() {
+		k.reportFailure(ctx)
+	}
+	return nil
+}
+
+// reportFailure tries to tell the voters that a primary's disk has failed, since that may store nothing any more. The only other trace is
+// the partner's UUID, which is gone if that disk is set back.
+func (k disk) reportFailure(ctx context.Context) {
+	if state, _ := k.Load(); state.Sealed || k.n.stopped.Load() { // a sealed disk was only fenced
+		return
+	}
+	if r, err := k.n.read(ctx, k.data.Volume); err == nil && r.InSync && r.Home.Machine == k.n.Machine {
+		r.HomeFailed = true
+		_, _ = k.n.write(ctx, k.data.Volume, r)
+	}
 }
 
 // seal records how a disk ends that is isolated or has failed. Without that record, it counts as crashed.

@@ -186,6 +186,8 @@ func (t *takeover) compare(ctx context.Context) (string, error) {
 	case other.UUIDs.Base == own.Current:
 		const format = "the disk of %s has failed, and then the copy on %s; the copy is newer, but may lack the last writes"
 		return "", lost(format, t.n.Machine, r.Partner.Machine)
+	case r.HomeFailed:
+		return "", lost("the disk of %s has failed, and the copy on %s may lack acknowledged writes, too", t.n.Machine, r.Partner.Machine)
 	}
 	return t.n.Machine, nil
 }

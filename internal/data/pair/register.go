@@ -21,6 +21,8 @@ type Register struct {
 	// Partner is the only disk that the home may connect to. With InSync, it has every acknowledged write while it is proven.
 	Partner Member `json:",omitzero"`
 	InSync  bool   `json:",omitzero"`
+	// HomeFailed means that the home's disk has failed beside a partner in sync, which may have gone on alone.
+	HomeFailed bool `json:",omitzero"`
 	// Former is the only disk that can catch up by its changed blocks, since DRBD tracks those of one. It is zero beside a partner.
 	Former Member `json:",omitzero"`
 
@@ -74,7 +76,7 @@ func (k disk) alone(r Register, m Member, s Status) Register {
 	case r.hasPartner():
 		r.Former = r.Partner
 	}
-	r.Home, r.Partner, r.InSync = m, Member{}, false
+	r.Home, r.Partner, r.InSync, r.HomeFailed = m, Member{}, false, false
 	return r
 }
 

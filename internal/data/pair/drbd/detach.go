@@ -28,7 +28,7 @@ func (d Device) detach(e entry, s pair.Status) error {
 		return err
 	}
 
-	// The command returns early. Resuming before the disk is gone gives that a new UUID, which is safe but costs a full copy.
+	// The command returns early. Resuming before the disk is gone gives that a new UUID, which is safe but may cost a full copy.
 	_ = awaitField(e.Minor, "ds", "Diskless")
 	return nil
 }
