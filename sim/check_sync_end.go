@@ -17,7 +17,8 @@ import (
 )
 
 // stranded checks invariant 10 once all machines are mended. It returns a volume that is not in sync, or a pod that does not run, or
-// "". Meanwhile a person resumes the drained machines, and answers the volumes that have a reason to ask.
+// "". Meanwhile a person resumes the drained machines, answers the volumes that have a reason to ask, and deletes a pod that has come
+// back without its volumes.
 func (c *syncChecker) stranded() (why string) {
 	if len(c.w.broken) > 0 {
 		return ""
@@ -35,9 +36,17 @@ func (c *syncChecker) stranded() (why string) {
 		why = cmp.Or(why, unconverged(o), c.unequal(volume.Of(o.Object)))
 	}
 	for _, o := range at.core.List("Pod") {
+		if isRevived(o) && len(at.core.List("Volume")) == 0 {
+			c.w.people.write(at, "delete the database again", peer.Edit{Kind: peer.EditDelete, Key: o.Object.Key})
+		}
 		why = cmp.Or(why, unconverged(o))
 	}
 	return why
+}
+
+// isRevived reports whether an edit has outlived the deletion of an object, because neither knew of the other.
+func isRevived(o engine.Seen) bool {
+	return o.Folded != nil && o.Folded.ID() != o.Folded.Revs()[0].Change
 }
 
 func unconverged(o engine.Seen) string {
