@@ -70,20 +70,27 @@ func (v *Volumes) Companions(ctx context.Context, key api.Key) ([]volume.State, 
 // AcceptProgram refuses a release without synchronous volumes while the cluster has one. That would write to an image without DRBD,
 // and its voter would forget the disks.
 func (v *Volumes) AcceptProgram(ctx context.Context, program string) error {
-	var synced api.Key
+	var all []volume.State
 	err := v.Core.Query(ctx, func(c *peer.Core) {
 		for _, o := range c.Cluster(nil).Objects("Volume") {
-			if s := volume.Of(o); !o.Deleted && (s.Sync || s.Claim.Sync) {
-				synced = o.Key
+			if !o.Deleted {
+				all = append(all, volume.Of(o))
 			}
 		}
 	})
-	if err != nil || synced.Name == "" {
+	if err != nil {
 		return err
 	}
+	return checkProgram(ctx, program, all)
+}
 
+func checkProgram(ctx context.Context, program string, all []volume.State) error {
+	i := slices.IndexFunc(all, func(s volume.State) bool { return s.Sync || s.Claim.Sync })
+	if i < 0 {
+		return nil
+	}
 	if err := exec.CommandContext(ctx, program, "load-drbd", "--help").Run(); err != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("that release has no synchronous volumes; first turn sync off for %s, and wait for it", synced))
+		return cmp.Or(ctx.Err(), fmt.Errorf("that release has no synchronous volumes; first turn sync off for %s, and wait for it", all[i].Key))
 	}
 	return nil
 }

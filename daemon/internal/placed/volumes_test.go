@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -37,6 +39,24 @@ func TestTheMachineOfASynchronousCopyKeepsTheImages(t *testing.T) {
 		addPrefetched(refs, c, machine)
 		if len(refs["db:1@sha256:1"]) != want {
 			t.Errorf("%s keeps %v", machine, refs)
+		}
+	}
+}
+
+func TestOnlyASynchronousVolumeRulesOutAnOldRelease(t *testing.T) {
+	const oldRelease, newRelease = "false", "true" // programs that refuse and accept every command
+	for _, c := range []struct {
+		name, program string
+		volume        host.Volume
+		accepted      bool
+	}{
+		{"a plain volume", oldRelease, host.Volume{}, true},
+		{"sync is being turned on", oldRelease, host.Volume{Sync: true}, false},
+		{"sync is being turned off", oldRelease, host.Volume{Claim: host.Claim{Sync: true}}, false},
+		{"a release with sync", newRelease, host.Volume{Sync: true}, true},
+	} {
+		if err := checkProgram(t.Context(), c.program, []volume.State{{}, {Volume: c.volume}}); (err == nil) != c.accepted {
+			t.Errorf("%s: got %v", c.name, err)
 		}
 	}
 }
