@@ -41,6 +41,9 @@ func (d Device) awaitIdle(minor int) error {
 		return nil
 	}
 
+	if err := d.bothLoops((*os.File).Sync); err != nil { // the counters don't show a request that waits for a flush
+		return err
+	}
 	after, err := d.idleCounters()
 	if err == nil && after != before {
 		err = errInFlight
@@ -50,19 +53,24 @@ func (d Device) awaitIdle(minor int) error {
 
 var errInFlight = fmt.Errorf("its disk has not finished its I/O: %w", unix.EBUSY)
 
-// idleCounters returns the I/O statistics of both loop devices. It fails if one has a request in flight.
+func (d Device) bothLoops(visit func(loop *os.File) error) error {
+	return cmp.Or(eachLoop(d.image(), visit), eachLoop(d.metadata(), visit))
+}
+
+// idleCounters returns how many sectors both loop devices have handled. It fails if one has a request in flight, or does not count.
 func (d Device) idleCounters() (counters string, err error) {
-	const inFlightColumn = 8
-	add := func(loop *os.File) error {
-		stat, err := os.ReadFile(filepath.Join("/sys/block", filepath.Base(loop.Name()), "stat"))
-		if columns := strings.Fields(string(stat)); len(columns) <= inFlightColumn || columns[inFlightColumn] != "0" {
+	const read, written, inFlight, discarded = 2, 6, 8, 13 // columns of the file stat
+	err = d.bothLoops(func(loop *os.File) error {
+		dir := filepath.Join("/sys/block", filepath.Base(loop.Name()))
+		counts, _ := os.ReadFile(filepath.Join(dir, "queue/iostats"))
+		raw, err := os.ReadFile(filepath.Join(dir, "stat"))
+		stat := strings.Fields(string(raw))
+		if string(counts) != "1\n" || len(stat) <= discarded || stat[inFlight] != "0" {
 			return cmp.Or(err, errInFlight)
 		}
-		counters += string(stat)
+		counters += fmt.Sprintln(stat[read], stat[written], stat[discarded])
 		return nil
-	}
-
-	err = cmp.Or(eachLoop(d.image(), add), eachLoop(d.metadata(), add))
+	})
 	if err == nil && counters == "" {
 		err = fmt.Errorf("%s has no loop device", d.image())
 	}
