@@ -132,18 +132,15 @@ func (k disk) remove(ctx context.Context) error {
 	}
 	k.seal(status)
 	if status.Primary || status.Frozen {
-		if err := k.fence(ctx); err != nil {
-			return err
-		}
+		err = k.fence(ctx)
 	}
-	if err := k.Run(Remove); err != nil {
-		return err
+	if err == nil {
+		err = k.Run(Remove)
 	}
-
 	if status.Primary && status.failed() {
 		k.reportFailure(ctx)
 	}
-	return nil
+	return err
 }
 
 // reportFailure tries to tell the voters that a primary's disk has failed, since that may store nothing any more. The only other trace is
@@ -152,7 +149,7 @@ func (k disk) reportFailure(ctx context.Context) {
 	if state, _ := k.Load(); state.Sealed || k.n.stopped.Load() { // a sealed disk was only fenced
 		return
 	}
-	if r, err := k.n.read(ctx, k.data.Volume); err == nil && r.InSync && r.Home.Machine == k.n.Machine {
+	if r, err := k.n.read(ctx, k.data.Volume); err == nil && r.InSync && !r.HomeFailed && r.Home.Machine == k.n.Machine {
 		r.HomeFailed = true
 		_, _ = k.n.write(ctx, k.data.Volume, r)
 	}
