@@ -103,7 +103,7 @@ func Open(ctx context.Context, cfg Config) (*Daemon, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	endStuckPeer(ctx, cfg)
+	EndStuckPeer(ctx, cfg)
 	if err := volumes.Reclaim(filepath.Join(cfg.Data, volumes.Dir)); err != nil { // first, since the store may need the space
 		cfg.Logger.Warn("can't free the space below the mount points of volumes", "error", err)
 	}

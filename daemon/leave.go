@@ -29,7 +29,6 @@ func CheckClone(cfg Config) error {
 // that listens on the socket is the one that holds the directory.
 func Stop(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
-	endStuckPeer(ctx, cfg)
 	return home.StopHolder(ctx, cfg.home(), cfg.Socket)
 }
 
@@ -47,7 +46,6 @@ func Purge(ctx context.Context, cfg Config) error {
 	if _, err := os.Stat(cfg.Data); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	endStuckPeer(ctx, cfg)
 	h, member, err := home.Open(cfg.home())
 	if err != nil {
 		return home.StoreError(cfg.home(), err)

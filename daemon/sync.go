@@ -104,8 +104,9 @@ func removeDevices(ctx context.Context, cfg Config) error {
 	return volumes.WithSync(s, volumes.SyncConfig{}).Shutdown(ctx)
 }
 
-// endStuckPeer removes the devices if one of them keeps a killed peer from releasing the data directory.
-func endStuckPeer(ctx context.Context, cfg Config) {
+// EndStuckPeer removes the devices of synchronous volumes if one keeps a killed peer from releasing its data directory and its socket.
+func EndStuckPeer(ctx context.Context, cfg Config) {
+	cfg = cfg.withDefaults()
 	if isStuck(cfg) {
 		err := removeDevices(ctx, cfg)
 		cfg.Logger.Warn("a frozen volume has kept the last peer from ending, so the pods of synchronous volumes were killed", "error", err)

@@ -40,6 +40,7 @@ func leaveCommand(build command.Build) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			daemon.EndStuckPeer(c.Context(), cfg)
 			if daemon.CheckClone(cfg) != nil {
 				fmt.Fprintln(c.ErrOrStderr(), "This computer is a clone. The original stays in the cluster; don't remove that machine.")
 			} else if err := leave(c, cfg, now, purge); err != nil {
