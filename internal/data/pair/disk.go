@@ -16,7 +16,7 @@ type State struct {
 	Founding bool `json:",omitzero"`
 	// Sealed means that the disk was disconnected and flushed before its device was removed.
 	Sealed bool `json:",omitzero"`
-	// CatchingUp means that the disk may have got blocks without a flush. Dialed means that it has been told to connect for that.
+	// CatchingUp means that the disk may have got blocks without a flush. Dialed means that it has begun to connect for that.
 	CatchingUp bool `json:",omitzero"`
 	Dialed     bool `json:",omitzero"`
 	// Damaged means that the disk may lack blocks of which DRBD knows nothing. Only a full copy repairs that.

@@ -149,11 +149,15 @@ func (n *Node) follow(ctx context.Context, r Request) (Reply, error) {
 		if !state.continues(register.Partner) {
 			return Reply{}, errFailed
 		}
-		state.CatchingUp, state.Dialed, r.Link.Discard = true, true, true
+		state.CatchingUp, r.Link.Discard = true, true
 		if err := k.Save(state); err != nil {
 			return Reply{}, err
 		}
-		return Reply{}, k.Connect(r.Link)
+		if err := k.Connect(r.Link); err != nil {
+			return Reply{}, err
+		}
+		state.Dialed = true
+		return Reply{}, k.Save(state)
 	})
 }
 

@@ -188,6 +188,9 @@ func (d Device) Connect(l pair.Link) error {
 	if s, err := d.Status(); err != nil || s.Connection != pair.StandAlone {
 		return cmp.Or(err, errors.New("its device has a connection already"))
 	}
+	if errors.Is(tryListening(e.Own), unix.EADDRNOTAVAIL) { // DRBD would give up later, as if the disks did not match
+		return errors.New("the machine has lost its address in the tunnels; run `peer doctor` there")
+	}
 	e.Other = l.Other
 	if err := cmp.Or(e.save(), d.Guard(), enableFreezing(e)); err != nil {
 		return err

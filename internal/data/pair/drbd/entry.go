@@ -92,17 +92,18 @@ func reserve(dir string, address netip.Addr) (entry, error) {
 	taken := entries()
 	for minor := range netstack.SyncPorts {
 		e := entry{Dir: dir, Minor: minor, Own: netip.AddrPortFrom(address, uint16(netstack.FirstSyncPort+minor))}
-		if !slices.ContainsFunc(taken, func(other entry) bool { return other.Minor == minor }) && !isTaken(e.Own) {
+		isTaken := slices.ContainsFunc(taken, func(other entry) bool { return other.Minor == minor })
+		if !isTaken && !errors.Is(tryListening(e.Own), unix.EADDRINUSE) {
 			return e, e.save()
 		}
 	}
 	return entry{}, fmt.Errorf("a machine can keep at most %d synchronous volumes and copies", netstack.SyncPorts)
 }
 
-func isTaken(address netip.AddrPort) bool {
+func tryListening(address netip.AddrPort) error {
 	l, err := net.Listen("tcp", address.String())
 	if err == nil {
 		_ = l.Close() // it has accepted nothing
 	}
-	return errors.Is(err, unix.EADDRINUSE)
+	return err
 }
