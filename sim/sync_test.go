@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/data/pair"
 	"starling.dev/starling/kinds/volume"
@@ -132,6 +133,36 @@ func TestSyncCatchesUpByChangedBlocks(t *testing.T) {
 		t.Errorf("the home does not go on alone: %v", s.volume().Status)
 	}
 	s.spare.start()
+	s.wantHome(s.home)
+}
+
+func TestSyncSaysThatItIsAloneWhileItReconnects(t *testing.T) {
+	s := newSynced(t, 1)
+	s.pairs.cut[s.home] = s.now + time.Minute
+	s.runFor(10 * time.Second)
+	says(t, s.why(s.spare, s.volume().Key.String()), "alone")
+	s.wantHome(s.home)
+}
+
+// tunnelless is the storage of a machine whose devices can't begin to connect.
+type tunnelless struct{ pair.Images }
+
+func (t tunnelless) Image(key api.Key, name string) pair.Image {
+	return tunnellessImage{t.Images.Image(key, name)}
+}
+
+type tunnellessImage struct{ pair.Image }
+
+func (tunnellessImage) Connect(pair.Link) error { return errSimulated }
+
+func TestSyncKeepsACopyWhoseTunnelWasDown(t *testing.T) {
+	s := newSynced(t, 1)
+	node := s.spare.host.sync.node
+	working := node.Images
+	node.Images = tunnelless{working}
+	s.dropCopy()
+	s.runFor(10 * time.Second)
+	node.Images = working
 	s.wantHome(s.home)
 }
 

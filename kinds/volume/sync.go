@@ -99,7 +99,11 @@ func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.
 	if shutdown != "" {
 		partners = nil // a new copy would come too late
 	}
-	state, err := syncer.Sync(ctx, input(in), partners)
+	toAdd := partners
+	if slices.Contains(partners, in.Previous.String(fieldSyncMachine)) {
+		toAdd = nil // report a lost copy first, since reconnecting may take a minute
+	}
+	state, err := syncer.Sync(ctx, input(in), toAdd)
 
 	out := lifecycle.Outputs{}
 	maps.Copy(out, in.Previous)
