@@ -41,9 +41,7 @@ func (d Device) awaitIdle(minor int) error {
 		return nil
 	}
 
-	if err := d.bothLoops((*os.File).Sync); err != nil { // the counters don't show a request that waits for a flush
-		return err
-	}
+	_ = d.bothLoops((*os.File).Sync) // the counters don't show a request that waits for a flush; a failed flush has ended, too
 	after, err := d.idleCounters()
 	if err == nil && after != before {
 		err = errInFlight
