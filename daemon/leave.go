@@ -29,6 +29,7 @@ func CheckClone(cfg Config) error {
 // that listens on the socket is the one that holds the directory.
 func Stop(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
+	EndStuckPeer(ctx, cfg)
 	return home.StopHolder(ctx, cfg.home(), cfg.Socket)
 }
 

@@ -107,7 +107,7 @@ func removeDevices(ctx context.Context, cfg Config) error {
 // EndStuckPeer removes the devices of synchronous volumes if one keeps a killed peer from releasing its data directory and its socket.
 func EndStuckPeer(ctx context.Context, cfg Config) {
 	cfg = cfg.withDefaults()
-	if isStuck(cfg) {
+	if cfg.validate() == nil && isStuck(cfg) {
 		err := removeDevices(ctx, cfg)
 		cfg.Logger.Warn("a frozen volume has kept the last peer from ending, so the pods of synchronous volumes were killed", "error", err)
 	}
