@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
@@ -64,7 +65,7 @@ func (h *Home) Erase() error {
 		"store", "machine.key", "root.key", "peers.json", "pods", volumes.Dir, "containerd", upgrade.Dir, vault.Dir, cloneMark, history.Dir,
 		tokenUsesFile,
 	} {
-		if err := os.RemoveAll(filepath.Join(h.cfg.Data, name)); err != nil {
+		if err := removeOrEmpty(filepath.Join(h.cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)
 		}
 	}
@@ -73,4 +74,13 @@ func (h *Home) Erase() error {
 	_ = os.Remove(h.cfg.Data)
 	_ = os.Remove(witnessDir)
 	return nil
+}
+
+// removeOrEmpty deletes a file or a directory. Of a mount point, such as a separate disk for volumes, it deletes the content.
+func removeOrEmpty(path string) error {
+	err := os.RemoveAll(path)
+	if left, unread := os.ReadDir(path); errors.Is(err, syscall.EBUSY) && unread == nil && len(left) == 0 {
+		return nil
+	}
+	return err
 }
