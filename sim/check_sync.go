@@ -15,7 +15,7 @@ import (
 // The faults by which a disk loses writes without a trace. Invariant 19 exempts such a disk until its next full copy.
 const (
 	excuseRestored = "a disk is restored from a backup that is newer than its last stamp"
-	excuseFlush    = "a copy fails to flush, and loses power before the home has learned that"
+	excuseFlush    = "a copy fails to flush, and goes down before it has reported that"
 )
 
 // history is a sequence of writes. One begins when a person chooses data, or when a volume without sync fails over.

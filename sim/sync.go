@@ -17,6 +17,8 @@ type pairs struct {
 	check   *syncChecker
 	// cut holds the time until which DRBD on a machine reaches no other one.
 	cut map[*machine]time.Duration
+	// isIdle means that the pods write nothing.
+	isIdle bool
 }
 
 // syncWeather is the part of the weather that concerns synchronous volumes.
@@ -91,7 +93,7 @@ func (p *pairs) images(yield func(*image) bool) {
 func (p *pairs) tick() {
 	p.network.Step(pairsTick)
 	for i := range p.images {
-		if len(i.disk.m.host.pods) > 0 && p.random.Chance(0.4) {
+		if !p.isIdle && len(i.disk.m.host.pods) > 0 && p.random.Chance(0.4) {
 			p.check.write(i, p.random.Chance(0.3))
 		}
 	}

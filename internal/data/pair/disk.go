@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,49 +121,74 @@ func (k disk) flush() (Status, error) {
 	return k.Status()
 }
 
-// remove removes the device in any state. A primary loses its pods, and the writes that they have not synced.
+// remove removes the device in any state, but see [disk.recordFailure]. A primary loses its pods, and the writes that they have not synced.
 func (k disk) remove(ctx context.Context) error {
 	status, err := k.Status()
 	if err != nil || !status.Exists {
 		return err
 	}
+	if status.failed() && !status.Primary {
+		if err := k.Run(Detach); err != nil {
+			return err
+		}
+		if status.Connection >= Syncing {
+			k.n.Sleep(ctx, watchLook) // the home must see that, since a peer whose own disk has failed can't reach the voters
+		}
+	}
+
 	status, err = k.isolate()
 	if err != nil {
 		return err
 	}
-	k.seal(status)
+	stored := k.seal(status)
 	if status.Primary || status.Frozen {
 		err = k.fence(ctx)
 	}
-	if err == nil {
-		err = k.Run(Remove)
+	if status.failed() && !stored.Sealed { // a sealed disk was only fenced
+		err = cmp.Or(err, k.recordFailure(ctx, status, stored))
 	}
-	if status.Primary && status.failed() {
-		k.reportFailure(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	return k.Run(Remove)
 }
 
-// reportFailure tries to tell the voters that a primary's disk has failed, since that may store nothing any more. The only other trace is
-// the partner's UUID, which is gone if that disk is set back.
-func (k disk) reportFailure(ctx context.Context) {
-	if state, _ := k.Load(); state.Sealed || k.n.stopped.Load() { // a sealed disk was only fenced
-		return
+// recordFailure fails until the disk itself or the voters have stored that it has failed. The device must stay until then, or the disk
+// would pass for one that has only lost power, and catch up without the blocks that it has lost.
+//
+// A primary tries both. The only other sign that its partner went on is a UUID, which is gone if that disk is set back.
+func (k disk) recordFailure(ctx context.Context, status Status, stored State) error {
+	switch isStopped := k.n.stopped.Load(); {
+	case k.data.Role != record.Home && k.data.Role != record.Replica: // it never catches up
+		return nil
+	case stored.Damaged && (isStopped || !status.Primary):
+		return nil
+	case isStopped:
+		return errStopped
 	}
-	if r, err := k.n.read(ctx, k.data.Volume); err == nil && r.InSync && !r.HomeFailed && r.Home.Machine == k.n.Machine {
-		r.HomeFailed = true
-		_, _ = k.n.write(ctx, k.data.Volume, r)
+
+	r, err := k.n.read(ctx, k.data.Volume)
+	if err == nil && r.noteFailure(k.n.Machine, status.Primary) {
+		_, err = k.n.write(ctx, k.data.Volume, r)
 	}
+	if err != nil && !stored.Damaged {
+		return fmt.Errorf("tell the voters that its disk on %s has failed: %w", k.n.Machine, err)
+	}
+	return nil
 }
 
-// seal records how a disk ends that is isolated or has failed. Without that record, it counts as crashed.
-func (k disk) seal(status Status) {
+// seal records how a disk ends that is isolated or has failed. It returns the stored state, or zero if that is unknown. Without that
+// record, the disk counts as crashed.
+func (k disk) seal(status Status) State {
 	state, err := k.Load()
-	if err != nil || state.Disk == "" || state.Sealed {
-		return
+	if err == nil && state.Disk != "" && !state.Sealed {
+		state.Sealed, state.Damaged, state.Dialed = !status.failed(), state.Damaged || status.failed(), false
+		err = k.Save(state)
 	}
-	state.Sealed, state.Damaged, state.Dialed = !status.failed(), state.Damaged || status.failed(), false
-	_ = k.Save(state)
+	if err != nil {
+		return State{}
+	}
+	return state
 }
 
 // fence makes all I/O of an isolated primary fail. The pods die first, since some frozen writes will report success.

@@ -22,7 +22,8 @@ func (n *Node) Close(ctx context.Context, key api.Key, volume string) error {
 	})
 }
 
-// Shutdown seals the disks of some volumes, whose pods have stopped. Nothing is attached afterwards.
+// Shutdown seals the disks of some volumes, whose pods have stopped. Nothing is attached afterwards. A failed disk that can't store
+// its failure leaves a detached device for the next peer.
 func (n *Node) Shutdown(ctx context.Context, keys []api.Key) (err error) {
 	n.stopped.Store(true)
 	for _, key := range keys {
@@ -32,7 +33,9 @@ func (n *Node) Shutdown(ctx context.Context, keys []api.Key) (err error) {
 			continue
 		}
 		for _, d := range r.Data {
-			err = errors.Join(err, n.disk(key, d).removeInOrder(ctx))
+			if failure := n.disk(key, d).removeInOrder(ctx); !errors.Is(failure, errStopped) {
+				err = errors.Join(err, failure)
+			}
 		}
 	}
 	return err

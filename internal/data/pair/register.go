@@ -23,6 +23,8 @@ type Register struct {
 	InSync  bool   `json:",omitzero"`
 	// HomeFailed means that the home's disk has failed beside a partner in sync, which may have gone on alone.
 	HomeFailed bool `json:",omitzero"`
+	// Untracked means that one of the two disks has failed, so they may differ in blocks of which DRBD knows nothing.
+	Untracked bool `json:",omitzero"`
 	// Former is the only disk that can catch up by its changed blocks, since DRBD tracks those of one. It is zero beside a partner.
 	Former Member `json:",omitzero"`
 
@@ -69,15 +71,28 @@ func (r Register) precedes(c host.Claim) bool {
 func (k disk) alone(r Register, m Member, s Status) Register {
 	uuids, err := k.UUIDs()
 	switch {
-	case r.InSync && s.Other != Outdated && (err != nil || uuids.Base != 0):
+	case r.Untracked, r.InSync && s.Other != Outdated && (err != nil || uuids.Base != 0):
 		r.Former = Member{}
 	case m.Disk != r.Home.Disk:
 		r.Former = r.Home
 	case r.hasPartner():
 		r.Former = r.Partner
 	}
-	r.Home, r.Partner, r.InSync, r.HomeFailed = m, Member{}, false, false
+	r.Home, r.Partner, r.InSync, r.HomeFailed, r.Untracked = m, Member{}, false, false, false
 	return r
+}
+
+// noteFailure notes that a machine's disk has failed, and reports whether that has changed the register.
+func (r *Register) noteFailure(machine string, wasPrimary bool) bool {
+	isHome := machine == r.Home.Machine
+	if !isHome && machine != r.Partner.Machine && machine != r.Former.Machine {
+		return false
+	}
+
+	old := *r
+	r.Former, r.Untracked = Member{}, r.hasPartner()
+	r.HomeFailed = r.HomeFailed || (isHome && wasPrimary && r.InSync)
+	return r.Former != old.Former || r.Untracked != old.Untracked || r.HomeFailed != old.HomeFailed
 }
 
 // read returns the register of a volume.
