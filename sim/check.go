@@ -60,6 +60,8 @@ type said struct {
 	// of is the incarnation that the change deletes, or zero.
 	of      crdt.ID
 	creates bool
+	// onFork means that it is in a log with two histories, or builds on such a change. It loses its effect once that log is refused.
+	onFork bool
 }
 
 type seenState struct {
@@ -180,6 +182,7 @@ func (c *checker) change(actor crdt.ActorID, seq uint64, raw []byte) {
 	c.spends(actor, &ch)
 	notePlacement(c, &ch)
 	s := said{author: ch.Author, ref: ch.Object, actor: actor, seq: seq, creates: ch.Incarnation.IsZero()}
+	s.onFork = c.hostile[actor] || slices.ContainsFunc(ch.Parents, func(id crdt.ID) bool { return c.changes[id].onFork })
 	if len(ch.Ops) > 0 && ch.Ops[0].Kind == crdt.OpDelete {
 		s.of, c.deleted[ch.Incarnation] = ch.Incarnation, true
 	}

@@ -18,7 +18,7 @@ import (
 
 // stranded checks invariant 10 once all machines are mended. It returns a volume that is not in sync, or a pod that does not run, or
 // "". Meanwhile a person resumes the drained machines, answers the volumes that have a reason to ask, and deletes a pod that has come
-// back without its volumes.
+// back, through a concurrent edit or a forked log.
 func (c *syncChecker) stranded() (why string) {
 	if len(c.w.broken) > 0 {
 		return ""
@@ -36,7 +36,7 @@ func (c *syncChecker) stranded() (why string) {
 		why = cmp.Or(why, unconverged(o), c.unequal(volume.Of(o.Object)))
 	}
 	for _, o := range at.core.List("Pod") {
-		if isRevived(o) && len(at.core.List("Volume")) == 0 {
+		if (isRevived(o) && len(at.core.List("Volume")) == 0) || c.wasDeletedOnFork(o) {
 			c.w.people.write(at, "delete the database again", peer.Edit{Kind: peer.EditDelete, Key: o.Object.Key})
 		}
 		why = cmp.Or(why, unconverged(o))
@@ -47,6 +47,19 @@ func (c *syncChecker) stranded() (why string) {
 // isRevived reports whether an edit has outlived the deletion of an object, because neither knew of the other.
 func isRevived(o engine.Seen) bool {
 	return o.Folded != nil && o.Folded.ID() != o.Folded.Revs()[0].Change
+}
+
+// wasDeletedOnFork reports whether a hostile manager has undone each deletion of an object, by forking a log that it builds on.
+func (c *syncChecker) wasDeletedOnFork(o engine.Seen) bool {
+	if o.Folded == nil || o.Object.Deleted || !c.w.check.deleted[o.Folded.ID()] {
+		return false
+	}
+	for _, s := range c.w.check.changes { // the order has no effect
+		if s.of == o.Folded.ID() && !s.onFork {
+			return false
+		}
+	}
+	return true
 }
 
 func unconverged(o engine.Seen) string {
@@ -116,10 +129,11 @@ func (c *syncChecker) answer(at *machine, o engine.Seen) {
 
 // reasonToAsk returns why a volume can't go on by itself, or "".
 func (c *syncChecker) reasonToAsk(v volume.State) string {
-	isRemoved, isProven := false, false
+	isRemoved, isProven, isTaken := false, false, false
 	for i := range c.w.pairs.images {
 		isRemoved = isRemoved || (i.key == v.Key && i.disk.m.gone)
 		isProven = isProven || (v.Claim.Sync && c.isProven(v, i))
+		isTaken = isTaken || c.isTakenFromPair(v, i)
 	}
 	isHomeGone := !slices.ContainsFunc(c.w.members(), func(m *machine) bool { return m.name == v.Home() })
 
@@ -132,6 +146,15 @@ func (c *syncChecker) reasonToAsk(v volume.State) string {
 		return "its home was removed"
 	case !isProven && (isRemoved || c.harmed[v.Key]):
 		return "a disk was lost, and none is proven"
+	case !isProven && isTaken:
+		return "a recovery was given up halfway, and no disk is proven"
 	}
 	return ""
+}
+
+// isTakenFromPair reports whether the register names a disk that a person's recovery has used up without reaching the log.
+func (c *syncChecker) isTakenFromPair(v volume.State, i *image) bool {
+	r := c.registers[v.ID]
+	isNamed := i.chosen != "" && (i.chosen == r.Home.Disk || i.chosen == r.Partner.Disk)
+	return isNamed && v.Claim.Sync && r.Term == v.Claim.Term && (i.State.Disk == "" || i.State.Founding)
 }

@@ -34,6 +34,8 @@ type image struct {
 	history *history
 	// excuse names the faults by which the disk has lost writes without a trace; see check_sync.go.
 	excuse string
+	// chosen is the disk that the image was when a person last asked to recover from it.
+	chosen string
 }
 
 func (i *image) String() string { return i.disk.m.name + ":" + i.key.Name + "/" + i.name }

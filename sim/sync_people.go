@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -95,6 +96,11 @@ func (p *pairs) switchMachine(at *machine, name, target string) {
 }
 
 func (p *pairs) request(at *machine, v volume.State, r volume.Request) {
+	for i := range p.images {
+		if i.key == v.Key && i.disk.m.name == r.Machine && i.name == r.From {
+			i.chosen = cmp.Or(i.State.Disk, i.chosen)
+		}
+	}
 	edit := peer.Edit{Kind: peer.EditPatch, Key: v.Key, Fields: api.Fields{volume.FieldRequest: v.Ask(r)}}
 	p.w.people.write(at, fmt.Sprint("request ", v.Key.Name, " ", r), edit)
 }

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/internal/data/pair"
 	"starling.dev/starling/internal/data/pair/pairtest"
+	"starling.dev/starling/kinds/volume"
 )
 
 // stories are the sequences of faults in which one rule of the protocol saves the writes. planted_sync_test.go weakens those rules.
@@ -29,6 +30,38 @@ var stories = map[string]func(synced){
 		s.runFor(pairsTick)
 		s.home.cutPower()
 		s.on(s.spare).Fault = pairtest.Healthy
+	},
+	"the copy fails to flush and to vote, and a request finds that first": func(s synced) {
+		s.loseFlush()
+		s.spare.host.sync.node.Swap = func(context.Context, string, []byte, []byte) ([]byte, error) { return nil, pairtest.ErrIO }
+		s.serve(s.spare, pair.Request{Op: pair.Inspect, From: s.home.name, Volume: s.volume().Volume})
+		s.writeAndCut(s.spare)
+		s.spare.start()
+		s.takeOverAfterRepair()
+	},
+	"the copy fails to flush as the link breaks, and its peer stops all devices": func(s synced) {
+		s.loseFlush()
+		store := s.spare.host.sync
+		store.disk.spawn(func() { _ = store.node.Shutdown(context.Background(), store.disk.keys) })
+		s.dropCopy()
+		s.spare.kill()
+		s.spare.start()
+		s.takeOverAfterRepair()
+	},
+	"the copy fails to flush as the link breaks, and reboots": func(s synced) {
+		s.loseFlush()
+		s.dropCopy()
+		s.writeAndCut(s.spare)
+		s.spare.start()
+		s.takeOverAfterRepair()
+	},
+	"the copy fails to flush as it is cut off": func(s synced) {
+		s.loseFlush()
+		mend := s.net.block(map[int]bool{s.spare.index: true}, false)
+		s.runFor(30 * time.Second)
+		s.on(s.spare).Fault = pairtest.Healthy
+		mend()
+		s.takeOverAfterRepair()
 	},
 	"the home dies before the copy flushes": func(s synced) {
 		s.awaitUnflushed()
@@ -96,8 +129,7 @@ var stories = map[string]func(synced){
 		s.home.kill()
 		s.breakImage(s.home, pairtest.FailsAll)
 		s.writeAndCut(s.home)
-		late, store := pair.Request{Op: pair.Prepare, From: s.home.name, Volume: s.volume().Volume, Version: 1}, s.spare.host.sync
-		store.disk.spawn(func() { _, _ = store.node.Serve(context.Background(), late) })
+		s.serve(s.spare, pair.Request{Op: pair.Prepare, From: s.home.name, Volume: s.volume().Volume, Version: 1})
 	},
 	"the home is restored from a backup": func(s synced) {
 		restore := s.home.host.sync.disk.backUp()
@@ -116,6 +148,13 @@ var stories = map[string]func(synced){
 		s.home.cutPower()
 		s.spare.cutPower()
 		restore()
+	},
+	"a recovery is given up after both have died": func(s synced) {
+		s.pairs.request(s.home, s.volume(), volume.Request{Machine: s.spare.name, From: s.on(s.spare).name})
+		s.until(time.Millisecond, func() bool { return s.on(s.spare).State.Founding })
+		s.spare.cutPower()
+		s.pairs.request(s.home, s.volume(), volume.Request{Machine: s.home.name})
+		s.writeAndCut(s.home)
 	},
 	"the voters change after the home has written alone": func(s synced) {
 		s.dropCopy()
@@ -153,6 +192,32 @@ func (s synced) awaitUnflushed() {
 	s.until(pairsTick, func() bool { return s.on(s.spare).missing() != 0 })
 }
 
+func (s synced) serve(m *machine, r pair.Request) {
+	store := m.host.sync
+	store.disk.spawn(func() { _, _ = store.node.Serve(context.Background(), r) })
+}
+
+// loseFlush lets the copy confirm a write that it has failed to flush. No later write repairs that block, and no other machine takes
+// a copy.
+func (s synced) loseFlush() {
+	for _, m := range s.machines {
+		if m != s.home && m != s.spare {
+			s.write(s.home, drainOf(m))
+		}
+	}
+	s.until(pairsTick, func() bool { return s.on(s.spare).missing() != 0 && !s.on(s.home).IsWriting() })
+	s.pairs.isIdle = true
+	s.breakImage(s.spare, pairtest.FailsFlushes)
+	s.until(time.Millisecond, func() bool { return !s.on(s.spare).Current().Flushes })
+}
+
+// takeOverAfterRepair lets the copy's disk work again, and the home die once that is in sync.
+func (s synced) takeOverAfterRepair() {
+	s.on(s.spare).Fault = pairtest.Healthy
+	s.until(pairsTick, func() bool { return s.pairs.check.isProven(s.volume(), s.on(s.spare)) })
+	s.writeAndCut(s.home)
+}
+
 // play plays a story, waits for a failover, and mends everything.
 func (s synced) play(story string) *Violation {
 	stories[story](s)
@@ -165,8 +230,12 @@ func (s synced) play(story string) *Violation {
 func TestSyncSurvives(t *testing.T) {
 	for story := range stories {
 		t.Run(story, func(t *testing.T) {
-			if v := newSynced(t, 1).play(story); v != nil {
+			s := newSynced(t, 1)
+			if v := s.play(story); v != nil {
 				report(t, v)
+			}
+			if s.figures.Sometimes["writes are lost: "+excuseFlush] > 0 {
+				t.Error("writes are lost:", excuseFlush)
 			}
 		})
 	}
