@@ -60,7 +60,7 @@ type said struct {
 	// of is the incarnation that the change deletes, or zero.
 	of      crdt.ID
 	creates bool
-	// onFork means that it is in a log with two histories, or builds on such a change. It loses its effect once that log is refused.
+	// onFork means that it is in a hostile log, or builds on such a change. It loses its effect if that log is refused.
 	onFork bool
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -53,6 +54,21 @@ var stories = map[string]func(synced){
 		s.dropCopy()
 		s.writeAndCut(s.spare)
 		s.spare.start()
+		s.takeOverAfterRepair()
+	},
+	"the copy fails to flush as the home steps down, and reboots": func(s synced) {
+		s.loseFlush()
+		s.home.kill()
+		home := s.on(s.home).Image
+		inUse := home.InUse
+		home.InUse = nil
+		if err := errors.Join(home.Unmount(), home.Run(pair.Demote)); err != nil {
+			s.t.Fatal(err)
+		}
+		home.InUse = inUse
+		s.writeAndCut(s.spare)
+		s.spare.start()
+		s.home.start()
 		s.takeOverAfterRepair()
 	},
 	"the copy fails to flush as it is cut off": func(s synced) {
@@ -234,8 +250,10 @@ func TestSyncSurvives(t *testing.T) {
 			if v := s.play(story); v != nil {
 				report(t, v)
 			}
-			if s.figures.Sometimes["writes are lost: "+excuseFlush] > 0 {
-				t.Error("writes are lost:", excuseFlush)
+			for _, excuse := range []string{excuseFlush, excuseRestored} {
+				if s.figures.Sometimes["writes are lost: "+excuse] > 0 {
+					t.Error("writes are lost:", excuse)
+				}
 			}
 		})
 	}

@@ -128,11 +128,12 @@ func (k disk) remove(ctx context.Context) error {
 		return err
 	}
 	if status.failed() && !status.Primary {
+		k.seal(status)
 		if err := k.Run(Detach); err != nil {
 			return err
 		}
 		if status.Connection >= Syncing {
-			k.n.Sleep(ctx, watchLook) // the home must see that, since a peer whose own disk has failed can't reach the voters
+			k.n.Sleep(ctx, watchLook) // the home must see that, since the peer can't reach the voters if its own data is on that disk
 		}
 	}
 
@@ -144,7 +145,7 @@ func (k disk) remove(ctx context.Context) error {
 	if status.Primary || status.Frozen {
 		err = k.fence(ctx)
 	}
-	if status.failed() && !stored.Sealed { // a sealed disk was only fenced
+	if status.failed() {
 		err = cmp.Or(err, k.recordFailure(ctx, status, stored))
 	}
 	if err != nil {
@@ -161,10 +162,10 @@ func (k disk) recordFailure(ctx context.Context, status Status, stored State) er
 	switch isStopped := k.n.stopped.Load(); {
 	case k.data.Role != record.Home && k.data.Role != record.Replica: // it never catches up
 		return nil
-	case stored.Damaged && (isStopped || !status.Primary):
+	case stored.Sealed, stored.Damaged && (isStopped || !status.Primary): // a sealed disk was only fenced
 		return nil
 	case isStopped:
-		return errStopped
+		return fmt.Errorf("the disk of %s has failed, and can't store that; its device stays until a peer reports it, or a reboot", k.key)
 	}
 
 	r, err := k.n.read(ctx, k.data.Volume)

@@ -22,8 +22,7 @@ func (n *Node) Close(ctx context.Context, key api.Key, volume string) error {
 	})
 }
 
-// Shutdown seals the disks of some volumes, whose pods have stopped. Nothing is attached afterwards. A failed disk that can't store
-// its failure leaves a detached device for the next peer.
+// Shutdown seals the disks of some volumes, whose pods have stopped. Nothing is attached afterwards.
 func (n *Node) Shutdown(ctx context.Context, keys []api.Key) (err error) {
 	n.stopped.Store(true)
 	for _, key := range keys {
@@ -33,9 +32,7 @@ func (n *Node) Shutdown(ctx context.Context, keys []api.Key) (err error) {
 			continue
 		}
 		for _, d := range r.Data {
-			if failure := n.disk(key, d).removeInOrder(ctx); !errors.Is(failure, errStopped) {
-				err = errors.Join(err, failure)
-			}
+			err = errors.Join(err, n.disk(key, d).removeInOrder(ctx))
 		}
 	}
 	return err

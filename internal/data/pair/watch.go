@@ -68,8 +68,9 @@ func (k disk) mend(ctx context.Context) error {
 	case err != nil || (!status.Frozen && !status.failed()):
 		return err
 	case status.failed() && !status.Primary && status.Connection >= Syncing:
-		k.seal(status)
-		return k.Run(Detach) // the home sees that, and disconnects
+		stored := k.seal(status)
+		err := k.Run(Detach) // the home sees that, and disconnects
+		return errors.Join(err, k.recordFailure(ctx, status, stored))
 	case status.failed() || !status.Primary:
 		return k.remove(ctx)
 	}
