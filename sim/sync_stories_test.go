@@ -172,6 +172,13 @@ var stories = map[string]func(synced){
 		s.pairs.request(s.home, s.volume(), volume.Request{Machine: s.home.name})
 		s.writeAndCut(s.home)
 	},
+	"a person chooses a copy that has died while it got new metadata": func(s synced) {
+		s.loseFlush()
+		s.on(s.spare).Fault = pairtest.Healthy
+		s.until(time.Millisecond, func() bool { return s.on(s.spare).State.Disk == "" })
+		s.spare.cutPower()
+		s.request(s.home, volume.Request{Machine: s.spare.name, From: s.on(s.spare).name})
+	},
 	"the voters change after the home has written alone": func(s synced) {
 		s.dropCopy()
 		s.home.kill()

@@ -2,6 +2,7 @@ package pair
 
 import (
 	"context"
+	"errors"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -56,7 +57,7 @@ func (k disk) retire(ctx context.Context) error {
 		if err == nil && status.Disk != Inconsistent {
 			status, err = k.isolate()
 		}
-		if err == nil && status.Disk <= Inconsistent {
+		if errors.Is(err, errNoDisk) || (err == nil && status.Disk <= Inconsistent) {
 			return errInconsistent
 		}
 		return err

@@ -55,7 +55,7 @@ func (n *Node) Tidy(ctx context.Context, key api.Key, isGone func(volume string)
 
 // retireOrDrop retires a disk, or lets it expire if it is of no use.
 func (n *Node) retireOrDrop(ctx context.Context, k disk) error {
-	if err := k.retire(ctx); !errors.Is(err, errInconsistent) && !errors.Is(err, errNoDisk) {
+	if err := k.retire(ctx); !errors.Is(err, errInconsistent) {
 		return err
 	}
 	return n.drop(ctx, k)
