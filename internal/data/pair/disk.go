@@ -154,7 +154,7 @@ func (k disk) remove(ctx context.Context) error {
 	return k.Run(Remove)
 }
 
-// recordFailure fails until the disk itself or the voters have stored that it has failed. The device must stay until then, or the disk
+// recordFailure returns an error until a disk's failure is stored there or with the voters. The device must stay until then, or the disk
 // would pass for one that has only lost power, and catch up without the blocks that it has lost.
 //
 // A primary tries both. The only other sign that its partner went on is a UUID, which is gone if that disk is set back.
