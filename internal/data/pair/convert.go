@@ -45,7 +45,7 @@ func (n *Node) holdPlain(ctx context.Context, v host.Volume, h host.Hold) (c hos
 	return c, err
 }
 
-var errInconsistent = lost("that copy was still catching up, so it holds no usable file system")
+var errInconsistent = lost("that copy was still catching up, so its file system may be incomplete")
 
 // retire makes a plain image of a disk, unless that is inconsistent. It takes the device lock itself.
 func (k disk) retire(ctx context.Context) error {
