@@ -37,7 +37,7 @@ func Retired(why *api.Error, failed error) error {
 	if failed == nil {
 		return why
 	}
-	return fmt.Errorf("%v; but first restart the peer, because some pods on this machine could not be stopped: %w", why, failed)
+	return fmt.Errorf("%v; but first restart the peer, because some pods or volumes on this machine could not be stopped: %w", why, failed)
 }
 
 // HasLeft reports whether a data directory shows that its machine has left its cluster, or was removed. The peer must not be running.
