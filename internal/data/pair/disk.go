@@ -165,8 +165,8 @@ func (k disk) recordFailure(ctx context.Context, status Status, stored State) er
 	case stored.Sealed, stored.Damaged && (isStopped || !status.Primary): // a sealed disk was only fenced
 		return nil
 	case isStopped:
-		return fmt.Errorf("the disk of %s has failed, and can't store that; start the peer so that it reports it. "+
-			"A reboot also frees the device, but is only safe if you then erase this machine's data", k.key)
+		return fmt.Errorf("the disk of %s has failed, and the cluster may not know; start the peer to report that. "+
+			"A reboot also frees the device, but hides the failure, so a later failover may lose writes", k.key)
 	}
 
 	r, err := k.n.read(ctx, k.data.Volume)
