@@ -78,8 +78,8 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	g := c.newcomer(t, 3, "new=yes")
 	c.remove(t, "settler", "native")
 	c.apply(t, 1, "alice", set(
-		podSpec{name: "settler", args: serve, require: "new: yes"},
-		podSpec{name: "native", args: serve, memory: "32Mi"},
+		podSpec{name: "settler", args: serve, probes: readyOnceListening, require: "new: yes"},
+		podSpec{name: "native", args: serve, probes: readyOnceListening, memory: "32Mi"},
 	))
 	settler := c.awaitReady(t, 2, "settler")
 	native := c.awaitReady(t, 2, "native")

@@ -15,8 +15,8 @@ func TestPodsLandOnDifferentMachinesAndTalk(t *testing.T) {
 	c := need(t)
 	c.remove(t, "talk-a", "talk-b")
 	c.apply(t, 3, "alice", set(
-		podSpec{name: "talk-a", args: serve, cpu: "500m", memory: "64Mi"},
-		podSpec{name: "talk-b", args: serve, cpu: "500m", memory: "64Mi"},
+		podSpec{name: "talk-a", args: serve, probes: readyOnceListening, cpu: "500m", memory: "64Mi"},
+		podSpec{name: "talk-b", args: serve, probes: readyOnceListening, cpu: "500m", memory: "64Mi"},
 	))
 	a, b := c.awaitReady(t, 3, "talk-a"), c.awaitReady(t, 3, "talk-b")
 	if a.status("machine") == b.status("machine") {

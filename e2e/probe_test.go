@@ -12,8 +12,7 @@ import (
 
 // probed returns a pod with one container and the given probes, which are lines of YAML.
 func probed(name, args string, probes ...string) string {
-	spec := podSpec{name: name, args: args}.String()
-	return strings.Replace(spec, "      image:", "      probes:\n        "+strings.Join(probes, "\n        ")+"\n      image:", 1)
+	return podSpec{name: name, args: args, probes: "\n        " + strings.Join(probes, "\n        ")}.String()
 }
 
 // Each type of probe reaches the container, and distinguishes good answers from bad ones.

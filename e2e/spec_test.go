@@ -12,6 +12,7 @@ type podSpec struct {
 	name    string
 	image   string // empty means helloImage
 	args    string // YAML list in brackets
+	probes  string // YAML map
 	cpu     string
 	memory  string
 	require string // LABEL: VALUE
@@ -22,6 +23,9 @@ type podSpec struct {
 
 // serve makes the program listen on the port that the tests use.
 const serve = `[--listen, "[::]:8080"]`
+
+// readyOnceListening is for pods that get requests as soon as they are ready. On a busy machine, a program starts slower than its clients.
+const readyOnceListening = `{readiness: {tcp: 8080, period: 500ms}}`
 
 func (p podSpec) String() string {
 	if p.image == "" {
@@ -38,6 +42,7 @@ func (p podSpec) String() string {
 		}
 	}
 	line(6, "args", p.args)
+	line(6, "probes", p.probes)
 	if p.cpu+p.memory != "" {
 		b.WriteString("      resources:\n")
 		line(8, "cpu", p.cpu)

@@ -99,7 +99,7 @@ var forwarding = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
 func TestForwardCarriesConnections(t *testing.T) {
 	c := need(t)
 	c.remove(t, "forwarded")
-	c.apply(t, 1, "alice", podSpec{name: "forwarded", args: serve}.String())
+	c.apply(t, 1, "alice", podSpec{name: "forwarded", args: serve, probes: readyOnceListening}.String())
 	c.awaitReady(t, 1, "forwarded")
 	for n := 1; n <= machines; n++ {
 		url := c.forward(t, n, "forwarded", "0:8080")
@@ -131,7 +131,8 @@ func (c *cluster) forward(t *testing.T, n int, pod, ports string) string {
 	ctx, cancel := context.WithCancel(t.Context())
 	cmd := exec.CommandContext(ctx, c.peer, "--lab", fmt.Sprintf("%s/%d", labName, n), "forward", pod, ports)
 	reader, writer := io.Pipe()
-	cmd.Stdout, cmd.Stderr = writer, writer
+	cmd.Stdout = io.MultiWriter(t.Output(), writer) // it says why a connection has failed
+	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
