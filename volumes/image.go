@@ -146,6 +146,7 @@ func (i image) Load() (s pair.State, err error) {
 
 func (i image) Save(s pair.State) error {
 	if s == (pair.State{}) {
+		i.EndWriteThrough()
 		return cmp.Or(os.RemoveAll(i.k.at(pairFile)), fsync.Dir(string(i.k)))
 	}
 	raw, _ := json.MarshalIndent(s, "", "\t") // it is plain data

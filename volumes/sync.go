@@ -139,18 +139,30 @@ func (s *SyncStore) Watch(ctx context.Context) {
 			}
 			watchers.Go(func() {
 				defer watched.Delete(dir)
-				s.node.Watch(ctx, keyOf(dir), filepath.Base(dir), s.warnOnce(keyOf(dir)))
+				ctx, cancel := context.WithCancel(ctx)
+				defer cancel()
+				go s.keepWriteThrough(ctx, dir) // apart from the watchers, since a freeze may block it
+				s.node.Watch(ctx, keyOf(dir), filepath.Base(dir), s.warnOnce(keyOf(dir), "a synchronous volume can't go on here"))
 			})
 		}
 	}
 }
 
+func (s *SyncStore) keepWriteThrough(ctx context.Context, dir string) {
+	warn := s.warnOnce(keyOf(dir), "a synchronous volume may hang if it loses its copy")
+	for wake.Tick(ctx, 250*time.Millisecond) {
+		if err := (drbd.Device{Dir: dir}).KeepWriteThrough(); err != nil {
+			warn(err)
+		}
+	}
+}
+
 // warnOnce returns a function that logs an error unless it repeats the last one.
-func (s *SyncStore) warnOnce(key api.Key) func(error) {
+func (s *SyncStore) warnOnce(key api.Key, message string) func(error) {
 	var last string
 	return func(err error) {
 		if err.Error() != last {
-			s.store.Log.Warn("a synchronous volume can't go on here", "volume", key, "error", err)
+			s.store.Log.Warn(message, "volume", key, "error", err)
 		}
 		last = err.Error()
 	}

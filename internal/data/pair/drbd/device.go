@@ -70,7 +70,8 @@ func (d Device) change(c pair.Command, e entry, s pair.Status) error {
 			e.FlushFailed = true
 			return errors.Join(err, e.save())
 		}
-	case c == pair.Promote:
+	case c == pair.Promote && !s.Primary:
+		d.beginWriteThrough(e)
 		if err := enableFreezing(e); err != nil {
 			return err
 		}
@@ -139,6 +140,7 @@ func (d Device) attach() error {
 	if err := cmp.Or(Check(), awaitUnused(d.image())); err != nil {
 		return err
 	}
+	d.EndWriteThrough()
 	image, err := openLoop(d.image())
 	if err != nil {
 		return err

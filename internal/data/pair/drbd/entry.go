@@ -27,6 +27,8 @@ type entry struct {
 	Own, Other netip.AddrPort
 	// FlushFailed lasts as long as the device, since the next flush may succeed without the lost writes.
 	FlushFailed bool
+	// WriteThrough is true once each write to the image is durable without a flush.
+	WriteThrough bool
 }
 
 // resource returns DRBD's name for the device of a directory.
