@@ -34,10 +34,12 @@ const (
 	Scale = 12
 	// Sync adds synchronous volumes, and the durable registers of the voters.
 	Sync = 13
+	// Orderly adds overlapping pods on a volume, trials of revisions by their own probes, and the order in which pods stop.
+	Orderly = 14
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Sync }
+func Latest() int { return Orderly }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
