@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -16,7 +18,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lab"
 )
 
@@ -25,6 +29,9 @@ const frozen = "../internal/compat/testdata"
 
 // withoutLevels is the last release without feature levels. It has no users, members, alerts or snapshots.
 const withoutLevels = "b16180a"
+
+// withoutUpdates is the last release without automatic updates and CDI devices.
+const withoutUpdates = "3c434b5"
 
 // applySample creates an object of each kind, and a Compose project.
 func (c *cluster) applySample(t *testing.T) {
@@ -75,11 +82,19 @@ func TestReleasedMachineBoots(t *testing.T) {
 			c.checkReleasedObjects(t, release)
 			c.checkReleasedData(t)
 			c.checkReleasedOutput(t, release)
-			if release != filepath.Join(frozen, withoutLevels) {
-				c.checkReleasedAccess(t)
-				c.checkReleasedAlert(t)
-				c.checkReleasedSnapshots(t)
+			if filepath.Base(release) == withoutLevels {
+				return
 			}
+
+			c.checkReleasedAccess(t)
+			c.checkReleasedAlert(t)
+			c.checkReleasedSnapshots(t)
+			if filepath.Base(release) == withoutUpdates {
+				return
+			}
+
+			c.checkReleasedUpdates(t)
+			c.checkReleasedDevices(t)
 		})
 	}
 }
@@ -110,10 +125,16 @@ func bootReleased(t *testing.T, release string) *cluster {
 	check(t, l.Up(t.Context()))
 
 	// Layers are containerd's data. The pods name the image by its digest, so no other one would do.
-	c.must(t, 1, "image", "load", "-f", release+"/image.tar")
-	until(t, "the five pods run again", func() bool {
-		type answer struct{ Containers []any }
-		return len(decodeJSON[answer](t, c.must(t, 1, "top", "--for=10ms", "-o", "json")).Containers) == 5
+	images, err := filepath.Glob(release + "/*.tar")
+	check(t, err)
+	for _, image := range images {
+		c.must(t, 1, "image", "load", "-f", image)
+	}
+
+	type top struct{ Containers []any }
+	ran := decodeJSON[top](t, string(readFile(t, release+"/printed/top.json"))).Containers
+	until(t, "all containers run again", func() bool {
+		return len(decodeJSON[top](t, c.must(t, 1, "top", "--for=10ms", "-o", "json")).Containers) == len(ran)
 	})
 	c.awaitSample(t)
 	until(t, "no machine is silent", func() bool { return !strings.Contains(c.must(t, 1, "machine", "ls"), "silent") })
@@ -210,6 +231,36 @@ func (c *cluster) checkReleasedSnapshots(t *testing.T) {
 	c.checkFiles(t, map[string]string{"keeper:/archive/note": note, "keeper:/data/note": note})
 }
 
+// checkReleasedUpdates checks that one deployment keeps its update, also through an apply, and that the other asks its registry.
+func (c *cluster) checkReleasedUpdates(t *testing.T) {
+	says(t, c.must(t, 1, "history", "follower"), "works", "update to")
+	c.awaitSaid(t, 1, "can't reach registry", "why", "watcher")
+	if again := c.must(t, 1, "apply", "-f", frozen+"/sample/staged.yaml"); strings.Contains(again, " changed") {
+		t.Errorf("the same specs again: %s", again)
+	}
+
+	// The program of each build is a byte longer than that of the one before.
+	sizes := map[string]int{}
+	for _, name := range []string{"watcher", "follower"} {
+		program := filepath.Join(t.TempDir(), "program")
+		c.must(t, 1, "cp", name+":/bin/sample", program)
+		sizes[name] = len(readFile(t, program))
+	}
+	if sizes["follower"] != sizes["watcher"]+1 {
+		t.Errorf("the programs have the sizes %v; want the newer build in follower only", sizes)
+	}
+}
+
+func (c *cluster) checkReleasedDevices(t *testing.T) {
+	pid := c.awaitReady(t, 1, "pod/equipped").number("containers.app.pid")
+	for _, device := range []string{"sample", "gpu0"} {
+		info, err := os.Stat(fmt.Sprintf("/proc/%d/root/dev/%s", pid, device))
+		if err != nil || info.Mode()&os.ModeCharDevice == 0 {
+			t.Errorf("the pod lacks the device /dev/%s (%v)", device, err)
+		}
+	}
+}
+
 var metricType = regexp.MustCompile(`(?m)^# TYPE .*\n`)
 
 func (c *cluster) checkReleasedOutput(t *testing.T, release string) {
@@ -222,14 +273,27 @@ func (c *cluster) checkReleasedOutput(t *testing.T, release string) {
 	check(t, err)
 	for _, file := range files {
 		command := strings.NewReplacer("+", " ", "%", "/", ".json", " -o json").Replace(filepath.Base(file))
-		was, is := map[string]bool{}, map[string]bool{}
-		addKeys(was, "", decodeJSON[any](t, string(readFile(t, file))))
-		addKeys(is, "", decodeJSON[any](t, c.must(t, 1, strings.Fields(command)...)))
+		if lost := c.lostKeys(t, command, decodeJSON[any](t, string(readFile(t, file)))); len(lost) > 0 {
+			t.Errorf("`peer %s` no longer prints %q", command, lost)
+		}
+	}
+}
 
-		delete(was, ".lastEdit") // `why` prints it only for a day
-		maps.DeleteFunc(was, func(path string, _ bool) bool { return is[path] })
-		if len(was) > 0 {
-			t.Errorf("`peer %s` no longer prints %q", command, slices.Sorted(maps.Keys(was)))
+// lostKeys returns the keys of a released answer that a command does not print. It waits for them, since some findings need a
+// container of a certain age.
+func (c *cluster) lostKeys(t *testing.T, command string, released any) []string {
+	lost := map[string]bool{}
+	addKeys(lost, "", released)
+	delete(lost, ".lastEdit") // `why` prints it only for a day
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for {
+		printed := map[string]bool{}
+		addKeys(printed, "", decodeJSON[any](t, c.must(t, 1, strings.Fields(command)...)))
+		maps.DeleteFunc(lost, func(path string, _ bool) bool { return printed[path] })
+		if len(lost) == 0 || !wake.After(ctx, time.Second) {
+			return slices.Sorted(maps.Keys(lost))
 		}
 	}
 }

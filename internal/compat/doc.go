@@ -10,5 +10,6 @@
 //     cmd/peer/internal/cli, with [Hold].
 //   - Package e2e boots the stored machines, which also shows JSON keys and metric names, and upgrades a lab from the
 //     program that [Build] makes.
+//   - A lab can't run DRBD, so package sim writes and opens the samples of synchronous volumes, sync-*.json.
 //   - Release d3bf48a has format 1. Package format1 migrates its two frozen machines, and kinds/legacy translates its specs.
 package compat
