@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 )
 
 // buildFollower creates the part that applies the core's state to this machine's network.
@@ -42,6 +43,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		Near:        d.mesh.IsNear,
 		OnLost:      d.mesh.Lost,
 		OnDirectory: func() { d.names.Changed() },
+		OnDrain:     func(ctx context.Context, podID string) { d.core.Post(ctx, engine.Leaving{ID: podID}) },
 		AwaitAt:     d.mesh.AwaitRequests,
 		Listening:   d.inventory.SetListening,
 		SitesSocket: site.Socket(d.cfg.Socket),

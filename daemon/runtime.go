@@ -55,6 +55,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	}
 	if d.names != nil { // a peer that only cleans up has neither names nor sites
 		cfg.NamesSocket, cfg.AwaitRequests = d.names.Socket(), d.follower.Requests.Await
+		cfg.KeepServing = d.follower.KeepServing
 	}
 	if !d.cfg.SeparateShims {
 		cfg.ShimGroup = d.pods.ShimGroup

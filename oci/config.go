@@ -31,6 +31,9 @@ type Config struct {
 	LoggerPath string
 	// Sources says where images come from; optional.
 	imagestore.Sources
+	// KeepServing is called before BeforeStop, and returns when the pod may leave its services. It shares the time of
+	// AwaitRequests. Optional.
+	KeepServing func(ctx context.Context, podID string)
 	// BeforeStop is called before a running container of a pod is asked to stop, and the
 	// stop waits for it. It can remove the pod from services that send it work. Optional.
 	BeforeStop func(ctx context.Context, podID string) error

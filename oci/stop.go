@@ -62,25 +62,34 @@ func (r *Runtime) drain(ctx context.Context, rec record) error {
 	if rec.Phase != phaseRunning || rec.Stop.Grace == 0 {
 		return nil
 	}
+
+	if err := r.await(ctx, rec, r.cfg.KeepServing); err != nil {
+		return err
+	}
 	if r.cfg.BeforeStop != nil {
 		if err := r.cfg.BeforeStop(ctx, rec.PodID); err != nil {
 			return fmt.Errorf("take pod %s out of its services: %w", rec.PodName, err)
 		}
 	}
-	if r.cfg.AwaitRequests == nil || rec.Signalled != 0 {
+	return r.await(ctx, rec, r.cfg.AwaitRequests)
+}
+
+// await runs a wait for open requests, which may be nil. All such waits of a container share one grace, also across attempts,
+// since a grace may be longer than any attempt.
+func (r *Runtime) await(ctx context.Context, rec record, wait func(ctx context.Context, podID string)) error {
+	if wait == nil || rec.Signalled != 0 {
 		return nil
 	}
 
-	// A grace may be longer than any attempt, so the waits of all attempts add up.
 	earlier, _ := r.awaited.Load(rec.ID)
 	waited, _ := earlier.(time.Duration)
 	began := time.Now()
 	waiting, cancel := context.WithTimeout(ctx, rec.Stop.Grace-waited)
 	defer cancel()
-	r.cfg.AwaitRequests(waiting, rec.PodID)
+	wait(waiting, rec.PodID)
+	r.awaited.Store(rec.ID, waited+time.Since(began))
 
 	if err := ctx.Err(); err != nil {
-		r.awaited.Store(rec.ID, waited+time.Since(began))
 		return fmt.Errorf("wait for the open requests of pod %s: %w", rec.PodName, err)
 	}
 	return nil

@@ -19,6 +19,44 @@ const (
 	keepOut = 5 * time.Second
 )
 
+// KeepServing delays the [Follower.Drain] of a pod that still gets connections because no better pod exists. It returns when the pod
+// has no long request open, when another pod has taken over, or when the context ends.
+func (f *Follower) KeepServing(ctx context.Context, podID string) {
+	if f.ended.Load() {
+		return
+	}
+
+	isLast := func() bool { return f.isLast(ctx, podID) }
+	awaitLull(isLast, func() { f.Requests.Await(ctx, podID) })
+}
+
+// awaitLull repeats a wait for the open requests until that is short, or the pod is no longer the last one. New requests arrive
+// during each wait, and some of them may be long, too.
+func awaitLull(isLast func() bool, awaitOpen func()) {
+	for isLast() {
+		began := time.Now()
+		awaitOpen()
+		if time.Since(began) < drainFor {
+			return
+		}
+	}
+}
+
+// isLast reports whether a service sends connections to a pod although that is about to stop.
+func (f *Follower) isLast(ctx context.Context, podID string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	_, key, ok := f.byID(podID)
+	if !ok || f.leftovers.found[podID] || !f.inService(key) {
+		return false
+	}
+
+	err := f.stepLocked(ctx) // the stop may have overtaken the change that causes it
+	p, _ := f.directory.Pod(key)
+	return err == nil && !p.Serving && f.inService(key)
+}
+
 // Drain removes a pod from its services, if it has any, and waits until no new connections arrive. It is called
 // before a container is asked to stop, and is idempotent. Connections that are still open use the pod's grace
 // period, which comes afterwards. Drain does nothing if f is nil or has ended, as in a peer that only cleans up.
@@ -26,6 +64,10 @@ func (f *Follower) Drain(ctx context.Context, podID string) error {
 	if f == nil || f.ended.Load() {
 		return nil
 	}
+	if f.cfg.OnDrain != nil {
+		f.cfg.OnDrain(ctx, podID)
+	}
+
 	until, err := f.startDrain(ctx, podID)
 	if err != nil || until.IsZero() {
 		return err

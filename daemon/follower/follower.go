@@ -361,6 +361,8 @@ type Config struct {
 	OnLost func(crdt.MachineID)
 	// OnDirectory is called after each change of the directory. Optional; must not block.
 	OnDirectory func()
+	// OnDrain receives each pod that [Follower.Drain] takes out of its services, so that other machines can do the same. Optional.
+	OnDrain func(ctx context.Context, podID string)
 	// AwaitAt calls [Requests.AwaitHere] on another machine. Only [Requests.Await] needs it.
 	AwaitAt func(ctx context.Context, machine crdt.MachineID, podID string) error
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.

@@ -71,6 +71,8 @@ func (e *Engine) Handle(event Event) {
 		e.runner.again(event)
 	case Retry:
 		e.runner.retry(event)
+	case Leaving:
+		e.runner.leaving(event)
 	case ShuttingDown:
 		e.runner.shutDown()
 	case HostScanned:

@@ -22,6 +22,7 @@ type action struct {
 	canceled bool
 	reported bool
 	first    bool // the step had no result
+	leaving  bool // see [Leaving]
 	again    bool // it may have missed a change
 	reads    [32]byte
 	inputs   lifecycle.Inputs
@@ -137,7 +138,7 @@ func (e *runner) startReport(t *tracked) time.Time {
 	var next time.Time
 	for _, step := range turn.SortedKeys(t.running) {
 		a := t.running[step]
-		if a.reported || a.undo || a.stray || a.objectID != t.snap().ID {
+		if a.reported || a.undo || a.stray || a.objectID != t.snap().ID || e.stillServes(a) {
 			continue
 		}
 		if due := e.reportDue(a); due.After(e.turn.Now) {

@@ -33,6 +33,40 @@ func (e *runner) reportDue(a *action) time.Time {
 	return turn.Earliest(since.Add(reportFirstAfter), a.started.Add(reportAtLatest))
 }
 
+// Leaving reports that the pod with an identity is about to get its stop signal, and must leave its services.
+type Leaving struct{ ID string }
+
+// Event implements [Event].
+func (Leaving) Event() {}
+
+func (e *runner) leaving(l Leaving) {
+	for _, id := range turn.SortedKeys(e.actions) {
+		if a := e.actions[id]; a.objectID == l.ID && runsContainers(a.t, a.step) {
+			a.leaving = true
+			e.table.mark(a.t.ref)
+		}
+	}
+}
+
+// stillServes reports whether an action has yet to stop the ready containers that it replaces. Its start is not replicated until
+// then, since that takes the pod out of its services on all machines, even if it is their last one.
+func (e *runner) stillServes(a *action) bool {
+	if a.leaving || !runsContainers(a.t, a.step) {
+		return false
+	}
+
+	o := a.t.snap()
+	hasGrace := o.Fields.Duration("spec.stop.grace") > 0 // otherwise there is no [Leaving]
+	return hasGrace && len(podkind.Ports(o.Fields)) > 0 && wasReadyOn(o, e.turn.Self.Name)
+}
+
+// wasReadyOn reports whether the results of a pod show ready containers on a machine, whatever its goal is now.
+func wasReadyOn(o *lifecycle.Object, machine string) bool {
+	container, ready := o.Results[containerStep], o.Results[readyStep]
+	return container.Phase == lifecycle.PhaseDone && container.Executor == machine &&
+		ready.Phase == lifecycle.PhaseDone && ready.Executor == machine && ready.Outputs.Bool("status.ready")
+}
+
 func hasResult(t *tracked, step string) bool {
 	return t.snap().Results[step].Phase != lifecycle.PhaseNever
 }
