@@ -52,6 +52,7 @@ func (f *Follower) updatePod(k api.Key, o *lifecycle.Object) {
 	f.host.update(k, o)
 	old, known := f.directory.Pod(k)
 	if o == nil {
+		delete(f.stopping.pods, k)
 		if known {
 			f.leftovers.forget(old.ID)
 			f.change.GonePods = append(f.change.GonePods, k)
@@ -80,7 +81,8 @@ func (f *Follower) services(kind string, entry func(*lifecycle.Object) service.S
 		}
 
 		old, known := f.directory.Service(k)
-		if exists := now.Key == k; !exists && known {
+		delete(f.stopping.services, k)
+		if exists := now.Key == k; !exists && known && !f.stopping.keepService(old) {
 			f.change.GoneServices = append(f.change.GoneServices, k)
 		} else if exists && (!known || !reflect.DeepEqual(old.Spec, now)) {
 			f.change.Services = append(f.change.Services, now)
@@ -130,7 +132,7 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 
 // entry converts a pod for the directory. It keeps a draining pod out of services, and a retained one in them.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
-	p := f.leftovers.demote(pod.Entry(o, f.graph))
+	p := f.leftovers.demote(f.stopping.keep(o, pod.Entry(o, f.graph)))
 	if _, ok := f.draining[o.ID]; ok && !p.Serving && !p.Outdated {
 		delete(f.draining, o.ID) // the state excludes it now
 	} else if ok {

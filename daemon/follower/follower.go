@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/registry"
 )
 
@@ -59,7 +60,8 @@ type Follower struct {
 	leaving, departed []netip.Addr
 	draining          map[string]time.Time // until when a pod is kept out of services, by pod ID
 	retained          map[string]bool      // by pod ID; see Retain
-	enforced          bool                 // the policies in force match the state
+	stopping          waitingStops
+	enforced          bool // the policies in force match the state
 	host              hostPorts
 	balancer          balancer
 	begun             beginning
@@ -155,7 +157,7 @@ func (f *Follower) follow(ctx context.Context) error {
 func (f *Follower) due() (in time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.synced || f.begun.waits || len(f.leftovers.found) > 0 {
+	if !f.synced || f.begun.waits || len(f.leftovers.found) > 0 || f.stopping.keepsAny() {
 		in = again
 	}
 	if len(f.host.wanted) > 0 && (in == 0 || lookAgain < in) {
@@ -202,9 +204,12 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	var members []peer.MemberInfo
 	err := f.cfg.Query(ctx, func(c *peer.Core) {
 		f.siteFilter.set(selector.Withheld(c.Cluster(nil), f.cfg.Self))
+		f.stopping.waits = engine.StopWaits(c.Queries)
 		for _, s := range f.subscriptions {
 			s.read(c.Changes)
 		}
+		unneeded := f.stopping.review(f.updatePod)
+		f.change.GoneServices = append(f.change.GoneServices, unneeded...)
 		f.synced, members = c.Synced(), c.Members()
 	})
 	if err != nil {

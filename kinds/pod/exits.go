@@ -224,7 +224,8 @@ func whileStopping(o *lifecycle.Object, step lifecycle.StepState, f finding.Find
 }
 
 func whileUndoing(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepState, f finding.Finding) finding.Finding {
-	if step.Step == "container" && step.Message == "" && step.Code != api.MachineSilent {
+	awaitsPod := strings.HasPrefix(step.For, "pod/")
+	if step.Step == "container" && step.Message == "" && !awaitsPod && step.Code != api.MachineSilent {
 		f.Remedy = finding.Advise("Wait. A program that ignores its stop signal is killed after spec.stop.grace.")
 		f = withLastLine(s, o, f)
 	}

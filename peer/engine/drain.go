@@ -18,7 +18,7 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 	var worst *tracked
 	var verdict lifecycle.State
 	count := 0
-	for _, pod := range append(e.table.placed.sorted(t.ref.Name), e.table.vacating.existing(t.ref.Name)...) {
+	for _, pod := range e.table.hosted(t.ref.Name) {
 		if pod.left {
 			pod.verdict = "" // no timer wakes it here when a step times out
 		}
@@ -55,6 +55,11 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 			}
 		}
 	}
+}
+
+// hosted returns the objects that are placed on a machine, and the pods that have yet to vacate it.
+func (e *table) hosted(machine string) []*tracked {
+	return append(e.placed.sorted(machine), e.vacating.existing(machine)...)
 }
 
 // lessPlaced marks a machine that is being drained, after a pod has left it or has a new verdict.

@@ -62,6 +62,7 @@ func (e *reconciler) evaluate(t *tracked) {
 	t.debounce(v.children, e.turn.Now)
 	wasVerdict, wasGone := t.verdict, t.gone
 	e.evaluator.stays(t, eval)
+	e.evaluator.awaitDependants(t, eval, v).note(t)
 	t.verdict, t.gone = eval.Verdict, eval.Gone
 	e.noteQueued(t)
 	if t.gone != wasGone {

@@ -44,7 +44,7 @@ func (v *view) Standing(key string) (s lifecycle.Standing) {
 			s.Requires = append(s.Requires, api.Key(other).String())
 		}
 	}
-	s.Up = t.kind.Up(t.snap(), s.Verdict) && !t.kind.Down(s.Goal)
+	s.Up = (t.kind.Up(t.snap(), s.Verdict) && !t.kind.Down(s.Goal)) || e.outlastsDependants(t)
 	return s
 }
 

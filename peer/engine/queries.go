@@ -38,11 +38,13 @@ func (q Queries) See(key api.Key) (Seen, bool) {
 }
 
 func (q Queries) see(t *tracked) Seen {
-	snap := q.e.evaluator.derive(t, &view{e: q.e.evaluator, forQuery: true})
+	v := &view{e: q.e.evaluator, forQuery: true}
+	snap := q.e.evaluator.derive(t, v)
 	folded, _ := q.e.replica.State().Object(t.ref)
 	s := Seen{Invalid: t.cached().invalid, Object: snap, Folded: folded, Kind: t.kind}
 	s.Eval = lifecycle.EvaluateFrom(t.kind.Graph, &t.cached().memo, snap, q.e.table.goal(t), q.e.evaluator.env(t, snap))
 	q.e.evaluator.stays(t, &s.Eval)
+	q.e.evaluator.awaitDependants(t, &s.Eval, v)
 	return s
 }
 

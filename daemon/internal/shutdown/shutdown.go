@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -30,7 +29,7 @@ type Sequence struct {
 	Core *peer.Driver
 	// Report puts a stage into the machine's inventory.
 	Report func(*host.Shutdown)
-	// Retain keeps pods in their services until they stop, because others here require them.
+	// Retain keeps pods in their services until they stop, because they wait for others here.
 	Retain   func(podIDs iter.Seq[string])
 	StopPods func(context.Context, oci.ShutdownPlan) error
 	// AwaitRequests waits for the requests that this machine's sites have open.
@@ -44,7 +43,7 @@ func (s Sequence) Run(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit-limit/30) // the peer has to close its files afterwards
 	defer cancel()
 
-	s.stop(ctx, oci.ShutdownPlan{After: s.dependants(ctx), SignalBy: began.Add(limit / 3), KillBy: began.Add(limit - limit/5)})
+	s.stop(ctx, oci.ShutdownPlan{After: s.order(ctx), SignalBy: began.Add(limit / 3), KillBy: began.Add(limit - limit/5)})
 	for s.mustVote(ctx, began) && wake.After(ctx, shutdownLook) {
 	}
 
@@ -55,26 +54,18 @@ func (s Sequence) Run(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// dependants returns those among the pods of this machine.
-func (s Sequence) dependants(ctx context.Context) dependants {
+// order returns, by ID, the pods of this machine that end before a pod.
+func (s Sequence) order(ctx context.Context) map[string][]string {
 	ctx, cancel := context.WithTimeout(ctx, shutdownPatience)
 	defer cancel()
 
-	var found dependants
-	err := s.Core.Query(ctx, func(c *peer.Core) {
-		found = dependantsAmong(c.Here(), func(name string) (*lifecycle.Object, bool) {
-			key, err := c.Catalog().ParseKey(name)
-			if err != nil {
-				return nil, false
-			}
-			return c.Cluster(nil).Object(key)
-		})
-	})
+	var after map[string][]string
+	err := s.Core.Query(ctx, func(c *peer.Core) { after = engine.ShutdownOrder(c.Queries) })
 	if err != nil {
 		s.Log.Warn("the pods stop in no order", "error", err)
 		return nil
 	}
-	return found
+	return after
 }
 
 // mustVote reports whether the shutdown of another machine may need this one's vote for a lease.

@@ -59,6 +59,7 @@ func decisionRules() []Rule {
 			"internal/spec/lookup", "netstack", "netstack/service",
 		}},
 		{Of: "internal/spec/lookup", Own: []string{"api", "lifecycle"}},
+		{Of: "internal/spec/stoporder", Own: []string{"kinds/pod", "lifecycle"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 	}
 }
@@ -72,7 +73,7 @@ func coreRules() []Rule {
 		}},
 		{Of: "peer/engine", Own: []string{
 			"api", "crdt", "host", "internal/base/queue", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica",
-			"internal/spec/lookup", "peer/turn", "peer/voters", "sched",
+			"internal/spec/lookup", "internal/spec/stoporder", "peer/turn", "peer/voters", "sched",
 		}},
 		{Of: "peer/engine/note", Own: []string{"lifecycle"}},
 		{Of: "peer/registry", Own: []string{"api", "crdt", "kinds", "kinds/custom", "lifecycle", "rules"}},

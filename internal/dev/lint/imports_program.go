@@ -19,7 +19,7 @@ func daemonRules() []Rule {
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
-			"peer", "peer/registry", "peer/turn",
+			"peer", "peer/engine", "peer/registry", "peer/turn",
 		}},
 	}
 }
@@ -66,7 +66,7 @@ func daemonPartRules() []Rule {
 		}},
 		{Of: "daemon/internal/serve", Own: []string{"identity", "internal/auth/login", "oci/imagestore", "peer", "server"}},
 		{Of: "daemon/internal/settings", Own: []string{"api", "peer"}},
-		{Of: "daemon/internal/shutdown", Own: []string{"host", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine"}},
+		{Of: "daemon/internal/shutdown", Own: []string{"host", "oci", "peer", "peer/engine"}},
 		{Of: "daemon/internal/portrelay", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/config", "kinds/pod", "lifecycle", "netstack",
 			"netstack/linux", "netstack/relay", "netstack/service", "peer",

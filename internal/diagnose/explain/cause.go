@@ -217,6 +217,8 @@ func (e steps) undoing(s engine.Seen, st lifecycle.StepState) (string, finding.R
 		return fmt.Sprintf("%s: %s must be undone on %s, which has been silent for %s", key, st.Step, st.Machine, ago(st.Since)),
 			finding.Advise("Check the machine, which will undo the step when it is back. "+
 				"If it is permanently lost, run `peer machine remove %s`.", st.Machine)
+	case awaitsStop(s, st):
+		return stopsAfter(s, st), finding.Advise("Wait. It stops at %s at the latest.", e.clock(st.Until))
 	case st.Message != "":
 		return fmt.Sprintf("%s failed: %s; it will be retried %s", what, st.Message, e.when(st.Until)), pass
 	case !st.Until.IsZero():

@@ -71,7 +71,19 @@ func relation(to Link) string {
 	if to.Code == api.ObjectNotUp {
 		return "requires"
 	}
+	if awaitsStop(to.Of, to.StepState) {
+		return "after"
+	}
 	return "child"
+}
+
+// awaitsStop reports whether a step is the stop of a pod that waits for the end of the pod in its For.
+func awaitsStop(of engine.Seen, st lifecycle.StepState) bool {
+	return of.Kind.Table.HasContainers && st.State == lifecycle.StateUndoing && st.Step == "container" && strings.HasPrefix(st.For, "pod/")
+}
+
+func stopsAfter(of engine.Seen, st lifecycle.StepState) string {
+	return fmt.Sprintf("%s stops after %s", of.Object.Key, st.For)
 }
 
 // causeOf says what blocks an object, and how to fix it. If another object is the cause, it includes that object's sentence.
@@ -96,7 +108,17 @@ func (e *Explainer) causeOf(seen engine.Seen, chain []Link) finding.Finding {
 			own = ": " + l.Message
 		}
 	}
-	f.Sentence = fmt.Sprintf("%s%s; %s", key, own, f.Sentence)
+	clauses := []string{key.String() + own}
+	for i, l := range chain[:len(chain)-1] {
+		if !awaitsStop(l.Of, l.StepState) {
+			continue
+		}
+		if i == 0 { // the clause names the object
+			clauses = nil
+		}
+		clauses = append(clauses, stopsAfter(l.Of, l.StepState))
+	}
+	f.Sentence = strings.Join(append(clauses, f.Sentence), "; ")
 	return f
 }
 
