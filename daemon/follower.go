@@ -46,6 +46,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		OnDrain:     func(ctx context.Context, podID string) { d.core.Post(ctx, engine.Leaving{ID: podID}) },
 		AwaitAt:     d.mesh.AwaitRequests,
 		Listening:   d.inventory.SetListening,
+		Answering:   d.inventory.SetPoolAddresses,
 		SitesSocket: site.Socket(d.cfg.Socket),
 		TunnelPort: func() uint16 {
 			facts, _ := d.tunnels.Facts() // zero without a device

@@ -321,8 +321,10 @@ type MachineFacts struct {
 	CDI, Devices []string
 	// Listening names the programs that listen on ports that pods want as host ports.
 	Listening map[uint16]string
-	Upgrade   Upgrade
-	Shutdown  Shutdown
+	// PoolAddresses are the addresses of pools that the machine answers for, sorted.
+	PoolAddresses []netip.Addr
+	Upgrade       Upgrade
+	Shutdown      Shutdown
 }
 
 // Upgrade is the state of a machine's last upgrade. It is zero if there was none.

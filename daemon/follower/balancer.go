@@ -1,19 +1,24 @@
 package follower
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	machinekind "starling.dev/starling/kinds/machine"
 	poolkind "starling.dev/starling/kinds/pool"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/linux/services"
 	"starling.dev/starling/peer/turn"
 )
 
@@ -27,6 +32,10 @@ type balancer struct {
 	// packets as soon as it takes over an address.
 	fronts []netstack.Front
 	failed error // why IPv4 isn't forwarded
+
+	mine      []netip.Addr             // as of the last step
+	drained   map[string]bool          // the machines that were drained then
+	handovers map[netip.Addr]*handover // those of mine that belong to another machine
 }
 
 // settled reports whether the state is complete, or has had enough time to become so. Until then this machine
@@ -38,6 +47,8 @@ func (f *Follower) settled() bool { return f.synced || f.begun.over() }
 func (f *Follower) weigh() (all, mine []netip.Addr) {
 	b := &f.balancer
 	b.fronts = nil
+	handovers := map[netip.Addr]*handover{}
+	connections := sync.OnceValue(f.connections)
 	watch := f.neighbours()
 	defer func() { b.watch.Watch(watch) }()
 	if len(f.pools) == 0 && !b.active {
@@ -56,6 +67,8 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 			here, first := f.answersFor(a, candidates)
 			if here && f.settled() {
 				mine = append(mine, a)
+			} else if h := f.handoverOf(a, candidates); h != nil && h.goesOn(a, time.Now(), connections) {
+				mine, handovers[a] = append(mine, a), h
 			}
 			if !first.IsZero() {
 				watch[first] = closely
@@ -73,7 +86,50 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 			}
 		}
 	}
+
+	b.mine, b.handovers, b.drained = mine, handovers, map[string]bool{}
+	for name := range f.members {
+		b.drained[name] = isDrained(f.machine(name))
+	}
 	return all, mine
+}
+
+// handoverOf returns the handover of an address that this machine loses by a drain or by the end of one, or nil. After a
+// failure there is none, since two machines may be answering for the address.
+func (f *Follower) handoverOf(a netip.Addr, candidates []string) *handover {
+	b := &f.balancer
+	if h := b.handovers[a]; h != nil || !slices.Contains(b.mine, a) {
+		return h
+	}
+
+	isResumed := len(candidates) > 0 && b.drained[service.Ranked(a, candidates)[0]]
+	if isResumed || isDrained(f.machine(f.cfg.Self)) {
+		return &handover{}
+	}
+	return nil
+}
+
+func isDrained(machine *lifecycle.Object) bool {
+	return machine != nil && machine.Fields.String("lifecycle.target") == api.TargetDrained
+}
+
+// connections returns those to the addresses of pools. No failure may hold up a drain.
+func (f *Follower) connections() map[services.Connection]time.Duration {
+	open, err := f.table.Established()
+	if err != nil {
+		f.cfg.Log.Warn("the addresses of pools move without waiting for their connections", "error", err)
+	}
+	return open
+}
+
+// heldByOthers returns the addresses of pools for which other machines say that they answer.
+func (f *Follower) heldByOthers() (list []netip.Addr) {
+	for _, m := range f.directory.Machines() {
+		if m.Name != f.cfg.Self && !m.Silent {
+			list = append(list, machinekind.PoolAddresses(f.machine(m.Name))...)
+		}
+	}
+	return list
 }
 
 // fewNeighbours is the most neighbours that are watched closely. It keeps the number of probes from growing with the cluster.
@@ -113,12 +169,18 @@ func Suspect(f *Follower, id crdt.MachineID) { f.balancer.watch.Suspect(id) }
 
 // balance applies the addresses from pools. This machine answers for its addresses last, when everything behind
 // them is set up.
-func (f *Follower) balance(all, mine []netip.Addr) error {
+func (f *Follower) balance(ctx context.Context, all, mine []netip.Addr) error {
 	b := &f.balancer
 	if len(f.pools) == 0 && !b.active {
 		return nil
 	}
 	b.active = len(f.pools) > 0
+	if f.cfg.Answering != nil {
+		f.cfg.Answering(ctx, mine)
+	}
+	if len(mine) > 0 {
+		b.holder.Expect(f.heldByOthers())
+	}
 	return errors.Join(f.table.SetExternal(all), b.holder.Set(mine))
 }
 
@@ -145,7 +207,7 @@ func (f *Follower) candidates(pool string) (names []string) {
 	}
 	for _, m := range f.directory.Machines() {
 		o := f.machine(m.Name)
-		if m.Silent || o.Fields.String("lifecycle.target") == api.TargetDrained {
+		if m.Silent || isDrained(o) {
 			continue
 		}
 		if poolkind.Mismatch(require, o) == "" {

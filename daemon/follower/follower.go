@@ -157,7 +157,7 @@ func (f *Follower) follow(ctx context.Context) error {
 func (f *Follower) due() (in time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.synced || f.begun.waits || len(f.leftovers.found) > 0 || f.stopping.keepsAny() {
+	if !f.synced || f.begun.waits || len(f.leftovers.found) > 0 || f.stopping.keepsAny() || len(f.balancer.handovers) > 0 {
 		in = again
 	}
 	if len(f.host.wanted) > 0 && (in == 0 || lookAgain < in) {
@@ -265,7 +265,7 @@ func (f *Follower) apply(ctx context.Context, e service.Effect) error {
 			return err
 		}
 		f.inStep = true
-		return f.balance(all, mine)
+		return f.balance(ctx, all, mine)
 	}
 	var set []service.Forward
 	var gone []service.Where
@@ -279,7 +279,7 @@ func (f *Follower) apply(ctx context.Context, e service.Effect) error {
 	if err := f.table.SetLocal(local); err != nil {
 		return err
 	}
-	return f.balance(all, mine)
+	return f.balance(ctx, all, mine)
 }
 
 // Repair restores the kernel's tables from the known state.
@@ -384,6 +384,8 @@ type Config struct {
 	TunnelPort func() uint16
 	// TunnelsInPeer reports whether the WireGuard device ends with this process. Optional.
 	TunnelsInPeer func() bool
+	// Answering receives the addresses of pools that this machine answers for. Optional.
+	Answering func(context.Context, []netip.Addr)
 	// Listening receives the programs that listen on ports which pods want.
 	Listening func(context.Context, map[uint16]string)
 }

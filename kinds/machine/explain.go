@@ -56,6 +56,12 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		return f
 	}
 
+	if step.Step == api.TargetDrained && step.For == "" && step.Message != "" {
+		f.Sentence = fmt.Sprintf("%s: %s", of.Object.Key, step.Message)
+		f.Remedy = finding.Advise("Wait. An address of a pool moves when its transfers have ended, or after two minutes.")
+		return f
+	}
+
 	key, err := s.Parse(step.For)
 	if err != nil || step.Step != api.TargetDrained || of.Eval.Silent != "" || key.Kind == table.Name {
 		return f

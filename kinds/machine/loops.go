@@ -58,7 +58,7 @@ func inventory() lifecycle.Loop {
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
 				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
-				device.FieldCDI, device.FieldNodes, features.FieldNoSync,
+				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses,
 			},
 			Timeout: 10 * time.Second,
 			Do:      host.Do(probe),
@@ -92,6 +92,7 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		out["status.upgrade.request"], out["status.upgrade.phase"], out["status.upgrade.reason"] = api.Int(u.Request), api.Str(u.Phase), api.Str(u.Reason)
 	}
 	maintenance.Announce(out, inv.Shutdown)
+	reportPoolAddresses(out, inv.PoolAddresses)
 	if inv.Delegated {
 		out["status.delegated"] = api.Bool(true)
 	}

@@ -24,7 +24,8 @@ var table = api.Table{
 	Doc: "A Pool is a set of free IPv6 and IPv4 addresses of the machines' LAN. Services get addresses from it for clients outside the cluster. " +
 		"One machine at a time answers for each address. If it fails, another takes over within seconds. A machine does not " +
 		"take an address for which another computer answers within 150ms, and `peer doctor` names that computer. Later " +
-		"conflicts go unnoticed.",
+		"conflicts go unnoticed. After a drain or a resume, the previous machine keeps an address for up to 2m, while a TCP " +
+		"connection to it lasts longer than a second and has not been silent for 30s.",
 	Fields: []api.Field{
 		{Path: "spec.prefixes", Type: api.TypeStrings, Required: true,
 			Doc: "The addresses, as IPv4 or IPv6 prefixes: [192.0.2.16/28, \"2001:db8::10/124\"]. No other host on the LAN may use them."},

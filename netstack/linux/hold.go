@@ -44,6 +44,7 @@ type Holder struct {
 	mu      sync.Mutex              // guards the fields below; held while the kernel is changed
 	held    map[netip.Addr]*holding // by address
 	blocked map[netip.Addr]conflict // wanted, but in use
+	awaited []netip.Addr            // see Expect
 }
 
 // conflict says who uses an address.
@@ -80,6 +81,13 @@ func (h *Holder) Set(want []netip.Addr) error {
 	return errors.Join(append(errs, h.takeFree(fresh))...)
 }
 
+// Expect names the addresses that other machines hold, and will hand over. Their use is no conflict, however long it lasts.
+func (h *Holder) Expect(list []netip.Addr) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.awaited = list
+}
+
 // takeFree takes those of the addresses that nobody uses, and records the others as blocked.
 func (h *Holder) takeFree(list []netip.Addr) error {
 	users, errs := make([]string, len(list)), make([]error, len(list))
@@ -100,6 +108,8 @@ func (h *Holder) takeFree(list []netip.Addr) error {
 			h.blocked[a] = conflict{users[i], time.Now()}
 			wake.Signal(h.refused)
 			h.n.log.Info("the address of a load balancer is in use; waiting", "address", a, "by", users[i])
+		case slices.Contains(h.awaited, a):
+			h.blocked[a] = conflict{users[i], time.Now()}
 		}
 	}
 	return errors.Join(errs...)

@@ -5,6 +5,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	machinekind "starling.dev/starling/kinds/machine"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -37,6 +38,7 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 		}
 	}
 	if worst == nil {
+		awaitHandover(t, eval)
 		return
 	}
 	eval.Verdict = verdict
@@ -53,6 +55,22 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 			case 1:
 				s.Message = "one pod still runs there"
 			}
+		}
+	}
+}
+
+// awaitHandover keeps a machine from being drained while it answers for an address of a pool.
+func awaitHandover(t *tracked, eval *lifecycle.Evaluation) {
+	addresses := machinekind.PoolAddresses(t.snap())
+	if len(addresses) == 0 {
+		return
+	}
+
+	eval.Verdict = lifecycle.Progressing
+	for i := range eval.Steps {
+		if s := &eval.Steps[i]; s.Step == eval.Goal {
+			s.State, s.Machine = lifecycle.StateWaiting, t.ref.Name
+			s.Message = fmt.Sprintf("the drain waits for open connections to %s", addresses[0])
 		}
 	}
 }

@@ -49,6 +49,8 @@ type Facts struct {
 	devicesKnown atomic.Pointer[deviceList]
 	// listening names the programs on ports that pods want, by port.
 	listening atomic.Pointer[map[uint16]string]
+	// poolAddresses are those that the machine answers for, sorted.
+	poolAddresses atomic.Pointer[[]netip.Addr]
 }
 
 // PodPrefix returns the prefix in which the cluster's pods have their addresses.
@@ -94,6 +96,9 @@ func (f *Facts) Probe(context.Context) (host.MachineFacts, error) {
 
 	m.Delegated = f.Delegated
 	m.NoMemoryCgroup = !memory.HasCgroup(os.DirFS(memory.CgroupRoot))
+	if list := f.poolAddresses.Load(); list != nil {
+		m.PoolAddresses = *list
+	}
 	if l := f.listening.Load(); l != nil {
 		m.Listening = *l
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -56,6 +57,16 @@ func (w *Watcher) CheckLAN(ctx context.Context) {
 // runs again.
 func (w *Watcher) SetListening(ctx context.Context, by map[uint16]string) {
 	if old := w.Facts.listening.Swap(&by); old != nil && maps.Equal(*old, by) || old == nil && len(by) == 0 {
+		return
+	}
+	w.Core.Post(ctx, engine.Again{Key: w.Self(), Step: "inventory"})
+}
+
+// SetPoolAddresses stores the addresses of pools that this machine answers for. If they have changed, the inventory step runs again.
+func (w *Watcher) SetPoolAddresses(ctx context.Context, list []netip.Addr) {
+	list = slices.SortedFunc(slices.Values(list), netip.Addr.Compare)
+	old := w.Facts.poolAddresses.Swap(&list)
+	if (old == nil && len(list) == 0) || (old != nil && slices.Equal(*old, list)) {
 		return
 	}
 	w.Core.Post(ctx, engine.Again{Key: w.Self(), Step: "inventory"})
