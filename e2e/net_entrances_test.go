@@ -103,6 +103,47 @@ func TestLoadBalancedConnectionsOutliveThePeer(t *testing.T) {
 			until(t, "one machine answers for "+f.address, func() bool { return len(c.holdersOf(t, f.address)) == 1 })
 		}
 	}
+
+	for _, f := range flows {
+		f.Close()
+	}
+	c.drainsHolder(t, flows[0].address, dial)
+}
+
+// drainsHolder drains the machine that answers for an address, during a connection to a pod of another machine.
+func (c *cluster) drainsHolder(t *testing.T, address string, dial func(string, netip.AddrPort) (net.Conn, error)) {
+	t.Helper()
+	holder := c.holderOf(t, address)
+	name := fmt.Sprintf("m%d", holder)
+	var transfer flow
+	until(t, "a pod of another machine answers", func() bool {
+		conn, err := dial("tcp", netip.AddrPortFrom(netip.MustParseAddr(address), 9))
+		if err != nil {
+			return false
+		}
+		transfer = flow{conn}
+		if by, err := transfer.ask(); err == nil && c.awaitReady(t, 1, by).machine(t) != holder {
+			return true
+		}
+		conn.Close()
+		return false
+	})
+	defer transfer.Close()
+
+	t.Cleanup(func() { c.must(t, 1, "machine", "resume", name) })
+	c.must(t, 1, "machine", "drain", name)
+	c.awaitSaid(t, 1, "the drain waits for open connections to "+address, "why", "machine/"+name)
+	until(t, "the connection continues during the drain", func() bool {
+		_, err := transfer.ask()
+		return err == nil
+	})
+
+	transfer.Close()
+	c.must(t, 1, "wait", "machine/"+name, "--for", "drained")
+	until(t, "another machine answers for "+address, func() bool {
+		holders := c.holdersOf(t, address)
+		return len(holders) == 1 && holders[0] != holder
+	})
 }
 
 // established is a flow, with the name of the pod that answered it first.

@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/peer/registry"
 )
 
-// The machine of a pod delays its stop until the pods before it have ended; see docs/adr/0415.
+// The machine of a pod delays its stop until the pods before it have ended; see docs/adr/0420.
 
 const (
 	// stopSlack is the time that a pod gets for its stop, beyond its graces.
