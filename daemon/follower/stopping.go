@@ -8,7 +8,8 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
-// waitingStops keeps pods and their services in the directory while their stop waits for the pods that need them. The zero value keeps none.
+// waitingStops keeps pods and their services in the directory while their stop waits for the pods that need them.
+// The zero value keeps none.
 type waitingStops struct {
 	// waits is the result of engine.StopWaits. It is valid only during the query of a step.
 	waits func(api.Key) bool

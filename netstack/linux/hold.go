@@ -81,7 +81,7 @@ func (h *Holder) Set(want []netip.Addr) error {
 	return errors.Join(append(errs, h.takeFree(fresh))...)
 }
 
-// Expect names the addresses that other machines hold, and will hand over. Their use is no conflict, however long it lasts.
+// Expect names the addresses that other machines hold, and will release. Their use is no conflict, however long it lasts.
 func (h *Holder) Expect(list []netip.Addr) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

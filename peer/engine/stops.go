@@ -312,17 +312,18 @@ func (e *evaluator) findRequired(name string) (*lifecycle.Object, bool) {
 	return (&view{e: e, forQuery: true}).Object(api.Key(ref))
 }
 
-// byRequirement lists pods under the keys of the objects that they require. All services of a namespace have one term.
+// byRequirement lists pods under the keys of the objects that they require. An object that neither is a pod nor owns any,
+// such as a service, may stand for any pod of its namespace.
 var byRequirement = lookup.Index{Name: "requirements", Terms: func(o *lifecycle.Object) (terms []string) {
 	for _, name := range podkind.Required(o.Fields) {
 		key, err := kinds.Catalog().ParseKey(name)
 		switch {
 		case err != nil: // of a custom kind
 			terms = append(terms, name)
-		case key.Kind == "Service":
-			terms = append(terms, anyServiceIn(key.Namespace))
-		default:
+		case kinds.Catalog().Table(key.Kind).HasContainers, kinds.Catalog().Table(key.Kind).Children != "":
 			terms = append(terms, key.String())
+		default:
+			terms = append(terms, anyPodIn(key.Namespace))
 		}
 	}
 	slices.Sort(terms)
@@ -331,7 +332,7 @@ var byRequirement = lookup.Index{Name: "requirements", Terms: func(o *lifecycle.
 
 // termsOf returns the terms of [byRequirement] that may mean a pod.
 func termsOf(p *lifecycle.Object) []string {
-	return []string{p.Key.String(), podkind.Owner(p), anyServiceIn(p.Key.Namespace)}
+	return []string{p.Key.String(), podkind.Owner(p), anyPodIn(p.Key.Namespace)}
 }
 
-func anyServiceIn(namespace string) string { return "service/" + namespace + "/*" }
+func anyPodIn(namespace string) string { return namespace + "/*" }

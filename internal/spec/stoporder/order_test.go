@@ -66,7 +66,8 @@ func TestPatienceAddsUpAlongTheLongestChain(t *testing.T) {
 		return c.add("Pod", name, "m1", api.Fields{"spec.dependsOn": api.List(required), "spec.stop.grace": api.Str(grace)})
 	}
 	db := c.add("Pod", "db", "m1", nil)
-	order := Among([]*lifecycle.Object{db, user("app", "pod/db", "10s"), user("front", "pod/app", "5s"), user("cron", "pod/db", "12s")}, c.find)
+	pods := []*lifecycle.Object{db, user("app", "pod/db", "10s"), user("front", "pod/app", "5s"), user("cron", "pod/db", "12s")}
+	order := Among(pods, c.find)
 
 	if got, want := order.Patience(db, time.Second), 32*time.Second; got != want {
 		t.Errorf("the database waits for %v, want %v", got, want)
