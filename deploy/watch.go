@@ -37,6 +37,7 @@ type watcher struct {
 	said      map[string]string // the last line about each pod and transfer
 	reached   map[string]bool   // earlier states and lines, which are no news
 	misses    map[string]uint32 // by pod ID: the failed attempts to find its image before the rollout
+	grace     time.Duration     // the longest stop.grace of a pod so far; an old container stops with its own
 	progress  time.Time
 	check     PodCheck // optional
 }
@@ -73,6 +74,9 @@ func (w *watcher) read(ctx context.Context) (workloads, pods []*apiv1.ObjectStat
 		pods = append(pods, slices.DeleteFunc(got.GetObjects(), func(p *apiv1.ObjectState) bool {
 			return !ids[p.GetObject().GetId()] && !ids[client.ParentID(p.GetObject())]
 		})...)
+	}
+	for _, p := range pods {
+		w.grace = max(w.grace, api.Fields(p.GetObject().GetFields()).Duration("spec.stop.grace"))
 	}
 	return workloads, pods, nil
 }
@@ -176,6 +180,9 @@ func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) st
 		}
 	}
 	patience := max(w.Timeout, probeTime(pods))
+	if slices.ContainsFunc(pods, mayBeStopping) {
+		patience += 2 * w.grace // one for open requests, and one for the exit
+	}
 	if time.Since(w.progress) < patience {
 		return ""
 	}
@@ -194,6 +201,14 @@ func probeTime(pods []*apiv1.ObjectState) (longest time.Duration) {
 	}
 
 	return longest
+}
+
+// mayBeStopping reports whether a pod's machine is replacing or removing containers that have run.
+func mayBeStopping(p *apiv1.ObjectState) bool {
+	atWork := func(s *apiv1.StepStatus) bool {
+		return s.GetStep() == "container" && (s.GetState() == "running" || s.GetState() == "undoing")
+	}
+	return api.Fields(p.GetObject().GetStatus()).Bool("status.running") && slices.ContainsFunc(p.GetSteps(), atWork)
 }
 
 // trouble returns a step that has failed, or nil.

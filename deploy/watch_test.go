@@ -21,3 +21,16 @@ func TestAPodThatKeepsFailingIsExcusedOnlyByOneThatCanStart(t *testing.T) {
 		}
 	}
 }
+
+func TestAStopWithinItsGraceIsProgress(t *testing.T) {
+	for _, state := range []string{"running", "undoing"} {
+		stopping := &apiv1.ObjectState{
+			Object: &apiv1.Object{Id: "a", Status: map[string]string{"status.running": "true"}},
+			Steps:  []*apiv1.StepStatus{{Step: "container", State: state}},
+		}
+		w := &watcher{Session: Session{Timeout: time.Minute}, grace: time.Hour, progress: time.Now().Add(-time.Hour)}
+		if failed := w.judge(t.Context(), nil, []*apiv1.ObjectState{stopping}); failed != "" {
+			t.Errorf("the rollout fails while the step is %s: %s", state, failed)
+		}
+	}
+}

@@ -26,6 +26,7 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 		}
 		return nil
 	}
+	defer countGraceAsProgress(ctx, rec.Stop.Grace)()
 	if err := r.drain(ctx, rec); err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 	return nil
 }
 
-// noteSignal lets the next attempt go on with the grace. A grace may be longer than any attempt, and would otherwise never end.
+// noteSignal lets the next attempt go on with the grace. An edit or a restart of the peer would otherwise begin it again.
 func noteSignal(ctx context.Context, r *Runtime, rec record) error {
 	if rec.Signalled == 0 {
 		return nil

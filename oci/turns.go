@@ -5,16 +5,11 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lifecycle"
 )
 
-const (
-	// longestTurn is the time after which a start no longer counts, so that starts that hang can't block the machine.
-	longestTurn = time.Minute
-	// waitReport is how often a waiting start reports progress. It must be well below the timeout of the caller's step.
-	waitReport = 10 * time.Second
-)
+// longestTurn is the time after which a start no longer counts, so that starts that hang can't block the machine.
+const longestTurn = time.Minute
 
 // startTurns bounds how many containers are created at once. On a slow machine, they would otherwise all time out together, and
 // again at each retry. It holds one element for each turn that is taken.
@@ -25,13 +20,7 @@ func newStartTurns(cores int) startTurns { return make(startTurns, max(cores, 2)
 // take waits for a turn, in the order of arrival. The caller must call release. Waiting counts as progress of the caller's step,
 // so the start has its whole timeout.
 func (t startTurns) take(ctx context.Context) (release func(), err error) {
-	waiting, stop := context.WithCancel(ctx)
-	defer stop()
-	go func() { // a case in the select below would lose its place in the queue each time
-		for wake.After(waiting, waitReport) {
-			lifecycle.Progressed(ctx)
-		}
-	}()
+	defer countAsProgress(ctx)() // a case in the select below would lose its place in the queue each time
 
 	select {
 	case t <- struct{}{}:

@@ -25,6 +25,7 @@ const (
 func (u *Updater) judge(ctx context.Context, s *subject, m *memory) error {
 	now := u.cfg.Now()
 	age := now.Sub(s.updatedAt())
+	stops := time.Duration(s.status.Int("status.replicas")) * 2 * s.fields.Duration("spec.stop.grace") // at worst, one after the other
 
 	switch {
 	case s.rejection != "":
@@ -34,7 +35,7 @@ func (u *Updater) judge(ctx context.Context, s *subject, m *memory) error {
 		edit := s.patch()
 		edit.Unset = []string{update.FieldTrial}
 		return u.cfg.Commit(ctx, Change{Edit: edit, Message: fmt.Sprintf("the update of revision %d works", s.last.Number)})
-	case s.trouble.Result.Failures >= failures, s.trouble.Code != "" && age > patience, !s.settled && age > deadline:
+	case s.trouble.Result.Failures >= failures, s.trouble.Code != "" && age > patience, !s.settled && age > deadline+stops:
 		m.failing = s.last.Number
 	}
 	return nil

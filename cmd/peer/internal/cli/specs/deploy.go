@@ -90,7 +90,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 	cmd.Flags().StringVar(&name, "name", "", "Dockerfile: the deployment, as NAME or NAMESPACE/NAME (default: the directory's name)")
 	cmd.Flags().StringVar(&d.Builder, "builder", "", "docker, podman or buildah (default: the first that works)")
 	cmd.Flags().Var(command.Duration{To: &d.Timeout}, "timeout",
-		"go back if the rollout makes no progress for this long, or for as long as a probe needs")
+		"go back if the rollout makes no progress for this long, beyond the time of a probe or a stop")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	docker.flags(cmd)
 	c.AddDryRunFlag(cmd)
