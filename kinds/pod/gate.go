@@ -20,6 +20,8 @@ type Health struct {
 	// Undecided is how long the probes may take, if they have neither passed nor failed yet. The report is empty then.
 	// Only the machine knows that time for a check that the image declares.
 	Undecided time.Duration
+	// Passed is the [ProbesID] of the container's probes, once each of them has passed in this run. Until then it is empty.
+	Passed string
 }
 
 // Prober is the part of the core's view that has the reports of probes. They are local to the
@@ -135,7 +137,12 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		}
 		return lifecycle.Outputs{"status.ready": "false"}, nil
 	}
-	return passed(v, in, in.Fields.Keys("probed"))
+
+	out, err := passed(v, in, in.Fields.Keys("probed"))
+	if err == nil {
+		recordPassed(v, in, out)
+	}
+	return out, err
 }
 
 // withKill returns the reads of the step ready with [fieldOutOfMemory], which is written together with the exit. As a read, that field

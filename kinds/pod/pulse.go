@@ -136,6 +136,11 @@ func (p *Pulse) Note(probe string, now time.Time, bad error) (Report, bool) {
 	return r, news
 }
 
+// Passing reports whether all probes pass. Unlike [Report.Ready], that takes a good answer to the liveness probe.
+func (p *Pulse) Passing() bool {
+	return !slices.ContainsFunc(p.counts, func(c count) bool { return !c.passing })
+}
+
 // begin starts the probes that waited for the startup probe.
 func (p *Pulse) begin(now time.Time) {
 	for i := range p.counts {

@@ -24,7 +24,7 @@ func readiness() lifecycle.Loop {
 				"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk", "spec.containers.*.role", "probed",
 				FieldTicket, derivedShutdown,
 			},
-			Outputs:  []string{"status.ready"},
+			Outputs:  []string{"status.ready", fieldPassed},
 			Portable: []string{"status.ready"},
 			Timeout:  ReadyTimeout,
 			Patience: startTime,

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	podkind "starling.dev/starling/kinds/pod"
@@ -40,11 +42,18 @@ func (e *runner) probed(p Probed) {
 		return // after a restart of the peer, a pod stays as it was until its probes say otherwise
 	}
 	ready := t.snap().Results[readyStep]
-	first := last.Health.Report == podkind.Report{}
-	if first && p.Health.Ready && ready.Phase == lifecycle.PhaseDone && ready.Outputs.Bool("status.ready") {
+	isReady := ready.Phase == lifecycle.PhaseDone && ready.Outputs.Bool("status.ready")
+	if isReady && p.Health.Ready && !e.hasAllReports(t) {
 		return // nor does it wait for the first reports on its other containers
 	}
 	e.propagator.decideAgain(t, readyStep)
+}
+
+// hasAllReports reports whether the probes of each running container of a pod have passed or failed since this peer's start.
+func (e *runner) hasAllReports(t *tracked) bool {
+	return !slices.ContainsFunc(podkind.ProbedContainers(t.snap()), func(container string) bool {
+		return e.evaluator.health[t.snap().ID][container].Health.Report == podkind.Report{}
+	})
 }
 
 // decideAgain makes a step decide again after a change that no field shows.

@@ -190,6 +190,7 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 		return
 	}
 
+	probesID := pod.ProbesID(w.probes) // as the spec has them
 	for slices.ContainsFunc(w.probes, needsImage) {
 		d, err := p.cfg.Declared(ctx, w.runtimeID)
 		if err == nil {
@@ -207,7 +208,7 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 		}
 		p.cfg.Log.Warn("can't read the health check of an image", "object", w.key, "error", err)
 	}
-	pulse := pod.NewPulse(w.container, w.probes, time.Now())
+	pulse, health := pod.NewPulse(w.container, w.probes, time.Now()), pod.Health{Generation: w.generation}
 	for {
 		probe, at, ok := pulse.Next()
 		if !ok || !wake.After(ctx, time.Until(at)) {
@@ -219,10 +220,13 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 		}
 		now := time.Now()
 		report, news := pulse.Note(probe.Name, now, err)
+		if health.Passed == "" && pulse.Passing() {
+			health.Passed, news = probesID, true
+		}
 		if !news {
 			continue
 		}
-		health := pod.Health{Generation: w.generation, Report: report}
+		health.Report = report
 		p.cfg.Core.Post(ctx, engine.Probed{Key: w.key, ID: w.id, Container: w.container, Health: health})
 		if report.Ready && w.sidecar { // other containers may wait for it
 			p.cfg.Core.Post(ctx, engine.Again{Key: w.key, ID: w.id, Step: "container"})

@@ -119,7 +119,7 @@ func (s *Sleeper) plans(ctx context.Context, all bool) (map[string]plan, error) 
 func planOf(o *lifecycle.Object, serving bool) plan {
 	p := plan{object: o, serving: serving, setting: setting{after: pod.SleepsAfter(o)}}
 	ready := o.Results["ready"].Phase
-	p.unproven = ready == lifecycle.PhaseStarted || ready == lifecycle.PhaseFailed
+	p.unproven = ready == lifecycle.PhaseStarted || ready == lifecycle.PhaseFailed || !pod.PassedProbes(o)
 
 	status := o.Results["container"].Outputs
 	for _, name := range status.Keys("status.containers") {
