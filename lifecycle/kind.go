@@ -59,7 +59,8 @@ type Rollout struct {
 	// Percent and Paused are the paths of the fields that say how far the newest revision is rolled
 	// out. The rest runs the previous revision.
 	Percent, Paused string
-	// Pace tells people how fast the children of an object with a spec change. It is nil if they never change.
+	// Pace tells people how fast the children of an object with a spec change. It also gets the derived fields.
+	// It is nil if they never change.
 	Pace func(spec api.Fields) string
 	// Child returns the spec that the children of an object's newest revision get, for plans. Required with Pace.
 	Child func(*Object, Cluster) api.Fields

@@ -172,7 +172,7 @@ func TestPartitionRemovesNoPods(t *testing.T) {
 	}
 }
 
-// Revision 2 was stopped on its way, so it must not stand in for revision 3.
+// Revision 2 was stopped on its way, so it must not stand in for revision 3. No pod has proven either.
 func TestStoppedRevisionGetsNoNewPods(t *testing.T) {
 	c := newCluster(t, 1)
 	c.run(3 * time.Second)
@@ -184,5 +184,5 @@ func TestStoppedRevisionGetsNoNewPods(t *testing.T) {
 
 	c.advise(1, deploymentkind.Advice{From: 1, Replicas: 3, Figure: "much"})
 	c.run(10 * time.Second)
-	c.wantPods(1, "0:1", "1:3", "2:3")
+	c.wantPods(1, "0:1", "1:1", "2:1")
 }

@@ -82,7 +82,11 @@ func (c *Core) effectsOnChildren(next preview, ch *change, diff []api.FieldDiff,
 		return nil
 	}
 	steps := c.planChildren(next, r, children, r.Child(&ch.after, c.Cluster(together)), together)
-	effect, pace := "keep running", r.Pace(ch.after.Fields)
+	fields := ch.after.Fields.Clone()
+	if ch.kind.Derive != nil {
+		maps.Copy(fields, ch.kind.Derive(&ch.after, c.Cluster(together)))
+	}
+	effect, pace := "keep running", r.Pace(fields)
 	for _, s := range steps {
 		switch {
 		case s.Blocked != "":

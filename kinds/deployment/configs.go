@@ -42,8 +42,8 @@ const fieldWorking = "status.trial.workingPins"
 // workingPins returns the new value of fieldWorking, or "".
 func (d *deployment) workingPins() string {
 	pins := d.in.Fields[newestPins]
-	if len(d.slots) == 0 || d.hasYoungPod() || slices.ContainsFunc(d.slots, func(s slot) bool {
-		return !s.serving || !d.running[s.index] || s.template != d.newest
+	if len(d.slots) == 0 || hasYoungPod(d.slots, d.want) || slices.ContainsFunc(d.slots, func(s slot) bool {
+		return !s.serving || !s.running || s.template != d.newest
 	}) {
 		return d.in.Previous[fieldWorking]
 	}

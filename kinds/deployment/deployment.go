@@ -106,11 +106,16 @@ var own = append(podset.Own{
 	{Path: "spec.rounding", Type: api.TypeString, Default: `"nearest"`, Enum: []string{RoundNearest, RoundUp, RoundDown},
 		Doc: "How the number of pods that run the newest revision is rounded; nearest rounds one half up."},
 	{Path: "spec.surge", Type: api.TypeInt, Default: "1",
-		Doc: "How many pods more than replicas there may be at any instant while pods change or move. " +
-			"None if the pods have volumes, since another pod would begin with empty ones."},
+		Doc: "How many pods more than replicas there may be at any instant while pods change or move. These pods try a new revision " +
+			"first. There are none if the pods have volumes, except with spec.shareVolumes. Nor are there any if a host port, the " +
+			"machine's network or spec.apart calls for a spare machine, and there is none."},
+	{Path: fieldShareVolumes, Type: api.TypeBool, Computed: "false", Since: features.Orderly,
+		Doc: "Whether the additional pods of a rollout may mount the named volumes beside the old pods. Two revisions then use the " +
+			"same files at once, which suits uploads, and damages a database. The volumes' machine needs room for the surge."},
 	{Path: "spec.unavailable", Type: api.TypeInt, Default: "0",
 		Doc: "How many fewer pods than replicas may be ready at any instant while pods change. " +
-			"A restart in place counts. At least 1 if the pods have volumes. " +
+			"A restart in place counts. At least 1 if there can be no surge. " +
+			"Without an additional pod, so many try a new revision first. If it is 0 and no additional pod fits, one that keeps failing does. " +
 			"A move to another machine uses it only without a surge. If failing pods hold up a move for 2m, or for a longer spec.rollback, " +
 			"one pod moves all the same."},
 
@@ -124,7 +129,8 @@ var own = append(podset.Own{
 		Doc: "Steps that the switch skips. `peer switch --skip` writes it."},
 	{Path: FieldPercent, Type: api.TypeInt, Default: "100",
 		Doc: "How many of the pods run the newest revision, in percent. The others run the revision that was last rolled out to all " +
-			"pods. `peer roll` writes it, and later changes of the spec keep it. It does not hold back new values of configs and " +
+			"pods. Below 100, these pods get the revision even if no pod has proven it. " +
+			"`peer roll` writes it, and later changes of the spec keep it. It does not hold back new values of configs and " +
 			"secrets; a pause does."},
 	{Path: FieldRetry, Type: api.TypeInt,
 		Doc: "A number that `peer roll NAME retry` changes, so that a failed revision gets another trial."},
@@ -184,6 +190,10 @@ var statusFields = []api.Field{
 		Doc: "The last revision that was rolled back."},
 	{Path: fieldNext, Type: api.TypeStrings, Owner: LoopDeployment,
 		Doc: "The pods that a rollout is about to change. Services use them only if no other pod is ready."},
+	{Path: fieldProofs, Type: api.TypeStrings, Owner: LoopDeployment,
+		Doc: "Hashes of the specs and values that pods have proven. A pod proves them by passing each of their probes, and without a " +
+			"readiness or startup probe by running for 1s, or 10s after a crash. Until then they reach only the pods of their trial, " +
+			"and new pods with volumes, whose data may have seen them."},
 	{Path: fieldFailed, Type: api.TypeTime, Owner: LoopDeployment,
 		Doc: "When the trial of the newest revision failed."},
 	{Path: "status.address", Type: api.TypeString, Owner: service.LoopAddress,
@@ -239,6 +249,9 @@ func rules(c *api.Catalog, f api.Fields, add api.Report) {
 	}
 	if f.Bool("spec.perMachine") && pod.HasVolumes(f) {
 		add("spec.perMachine", "these pods can't follow a volume; mount a directory with machine: /PATH")
+	}
+	if f.Bool(fieldShareVolumes) && len(f.Keys("spec.volumes")) > 0 {
+		add(fieldShareVolumes, "each pod has its own spec.volumes, which would be empty in an additional pod; mount a Volume by its name")
 	}
 	checkScale(f, add)
 	checkUpdate(f, add)

@@ -54,6 +54,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	if o.Fields.Has(fieldMax) {
 		fields[scaledReplicas] = api.Int(scaled(o.Fields, o.Results["pods"].Outputs, children, anyDisplaced(children, v)))
 	}
+	deriveSpare(o, v, children, fields)
 	return fields
 }
 
@@ -103,6 +104,7 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 
 	deriveMoves(o, v, children, paths, fields)
 	deriveTies(v, children, paths, fields)
+	deriveTrial(o, v, children, paths, fields)
 
 	// Below 100 percent, the newest values may never work in all pods, so only a step that is not done means a rollout.
 	r := o.Results["pods"]

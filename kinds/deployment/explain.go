@@ -173,7 +173,7 @@ func newestPods(pods backend.Pods) []string {
 
 // withoutSurgeRoom reports a rollout whose additional pod fits on no machine, while all the others serve.
 func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
-	b := boundsOf(o.Fields, pod.HasVolumes(o.Fields))
+	b := currentBounds(o)
 	pods := backend.Children(s, o.Key)
 	if b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < max(b.replicas, 1) {
 		return nil
@@ -253,9 +253,9 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	case step.Code == api.RolledBack:
 		f.Remedy = finding.Run("Correct the spec, or find an earlier one with %s, and pass it to `peer rollback "+key+" --to`. "+
 			"If the cause was elsewhere, run `peer roll "+key+" retry`.", "peer history "+key)
-		if spec := of.Object.Fields; spec.Has("spec.apart") && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {
+		if spec := of.Object.Fields; spec.Has("spec.apart") && currentBounds(of.Object).unavailable == 0 {
 			f.Remedy.Text += " With spec.apart, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
-		} else if len(pod.HostPorts(spec)) > 0 && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {
+		} else if len(pod.HostPorts(spec)) > 0 && currentBounds(of.Object).unavailable == 0 {
 			f.Remedy.Text += " With a host port, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
 		}
 	case step.Step == StepPods && onlyParked:

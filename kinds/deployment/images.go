@@ -59,7 +59,7 @@ func (d *deployment) learnImages(c lifecycle.Cluster, restores uint64) {
 		if !known {
 			revision = o.Fields.Int("spec.parent.revision")
 		}
-		if s.serving && d.running[s.index] {
+		if s.serving && s.running {
 			byRevision[revision] = append(byRevision[revision], servingPod{s, o, revision})
 		} else {
 			waiting = true

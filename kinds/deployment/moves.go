@@ -81,7 +81,7 @@ func departureOf(in lifecycle.Inputs, slot string) departure {
 		displacement: f.String(at + ".displacement"), from: f.String(at + ".from"),
 		turn:      f.String(at + ".turn"),
 		inService: f.Has(at + ".inService"), blocked: f.Has(at + ".blocked"), declined: f.Has(at + ".declined"),
-		stalled: f.Has(at + ".stalled"), young: f.Has(at + ".young"),
+		stalled: f.Has(at + ".stalled"), young: f.Has(at+".young") || f.Has(at+".proving"),
 	}
 }
 
@@ -92,31 +92,19 @@ func movesAlone(slots []slot, f api.Fields) bool {
 	return displaced && (len(pod.TiedBy(f)) > 0 || f.String("spec.onLoss") == pod.LossFailover)
 }
 
-// planMoves updates the turns of the slots, and returns the outputs that record them.
-func planMoves(slots []slot, b bounds, in lifecycle.Inputs, now time.Time) lifecycle.Outputs {
-	endTurns(slots)
-	waited := count(slots, slot.waiting)
-	stuck := giveTurns(slots, b, in.Fields.Has(overdue))
-
-	out := lifecycle.Outputs{}
-	if stuck {
+// writeTurns adds the turns of a decision to the outputs.
+func writeTurns(out, last lifecycle.Outputs, d decision, now time.Time) {
+	if d.stuck {
 		out[fieldStuck] = api.Time(now)
 	}
-	if waited > 0 && waited == count(slots, slot.waiting) { // a pod that keeps crashing seems to make progress at each start
-		carry(out, in.Previous, fieldStuck)
+	if d.stillWaiting { // a pod that keeps crashing seems to make progress at each start
+		carry(out, last, fieldStuck)
 	}
-	for _, s := range slots {
+	for _, s := range d.slots {
 		if s.turn != "" {
 			out[api.Child(maintenance.FieldTurns, strconv.Itoa(s.index))] = api.Str(s.turn)
 		}
 	}
-	return out
-}
-
-// hasNewTurn reports whether a slot has a turn that the status lacks. No pod may change in the same decision, because the engine
-// discards the outputs of a decision that changes pods.
-func hasNewTurn(slots []slot, in lifecycle.Inputs) bool {
-	return slices.ContainsFunc(slots, func(s slot) bool { return s.turn != "" && s.turn != departureOf(in, strconv.Itoa(s.index)).turn })
 }
 
 // whileMoving returns the state of a deployment whose pods move, or nil.
@@ -172,15 +160,12 @@ func (d *deployment) earlierTemplate(c lifecycle.Cluster, revision int64) string
 	return ""
 }
 
-// learnTemplates adds the templates of the waiting pods that neither revision has, so that additional pods can run them.
-func (d *deployment) learnTemplates(c lifecycle.Cluster) {
-	for _, s := range d.slots {
-		if !s.waiting() || d.templates[s.template] != nil {
-			continue
-		}
-		if o, ok := c.Object(d.key(s.index)); ok {
-			d.templates[s.template], d.revs[s.template] = own.Spec(o.Fields), o.Fields.Int("spec.parent.revision")
-			delete(d.templates[s.template], "spec.parent.revision") // the engine writes it
-		}
+// learnTemplate adds the template of a pod, which neither revision may have, so that other pods can run it. It reports whether the
+// template is known.
+func (d *deployment) learnTemplate(c lifecycle.Cluster, s slot) bool {
+	if o, ok := c.Object(d.key(s.index)); ok && d.templates[s.template] == nil {
+		d.templates[s.template], d.revs[s.template] = own.Spec(o.Fields), o.Fields.Int("spec.parent.revision")
+		delete(d.templates[s.template], "spec.parent.revision") // the engine writes it
 	}
+	return d.templates[s.template] != nil
 }

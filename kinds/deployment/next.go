@@ -31,7 +31,7 @@ func (d *deployment) writeNext(out lifecycle.Outputs, coming []move, c lifecycle
 	var names []string
 	for _, s := range d.slots {
 		// A pod stays listed while it is being changed or deleted. It could otherwise return to its services just before its stop.
-		changes := s.leaving || (s.template == d.wanted(s) && !s.serving && !d.running[s.index])
+		changes := s.leaving || (s.template == d.wanted(s) && !s.serving && !s.running)
 		stays := changes && slices.Contains(before, d.key(s.index).Name)
 		if stays || (safe && s.serving && comes[s.index] && len(names) < listed) {
 			names = append(names, d.key(s.index).Name)
@@ -47,7 +47,7 @@ func (d *deployment) writeNext(out lifecycle.Outputs, coming []move, c lifecycle
 func (d *deployment) hasProvenPod(leaves map[int]bool) bool {
 	proven := map[string]bool{}
 	for _, s := range d.slots {
-		if s.serving && d.running[s.index] && !s.young && !s.moving() && !leaves[s.index] {
+		if s.serving && s.running && !s.young && !s.moving() && !leaves[s.index] {
 			proven[s.template] = true
 		}
 	}

@@ -3,7 +3,6 @@ package deployment
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,7 +67,7 @@ func pods() lifecycle.Loop {
 			Outputs: []string{
 				"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial",
 				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed, fieldHalted.Path,
-				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck, fieldNext,
+				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck, fieldNext, fieldProofs,
 			},
 			Kept:     maintenance.FieldTies,
 			Timeout:  10 * time.Minute, // without progress of any pod
@@ -107,7 +106,6 @@ type deployment struct {
 	previous  string                // hash; equal to newest if there is only one revision
 	want      []string              // desired hash, by slot
 	slots     []slot
-	running   map[int]bool // by slot: the pod runs its template
 
 	// learnImages sets the following fields.
 	images *digests.History
@@ -127,7 +125,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	}
 	d.learnImages(v.Cluster(), restores)
 
-	b := boundsOf(in.Fields, d.keepsData())
+	b := boundsOf(in.Fields, d.guardsData() || movesAlone(d.slots, in.Fields))
 	advice := adviceFor(v, in)
 	paused, trial := in.Fields.Bool(FieldPaused), d.try(v.Now(), advice)
 	// Pods return only once the failure is recorded. It would vanish with them.
@@ -137,37 +135,37 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 		good, message = d.retreat(trial)
 		d.want = slices.Repeat([]string{good}, len(d.want))
 	}
-	if movesAlone(d.slots, in.Fields) {
-		b = boundsOf(in.Fields, true)
-	}
 	d.learnFallbacks(v.Cluster())
-	turns := planMoves(d.slots, b, in, v.Now())
-	d.learnTemplates(v.Cluster())
 	allowed := d.allowed()
 	if paused && !back && d.heldBack(v.Cluster()) {
 		allowed = slices.Repeat([]string{d.previous}, len(allowed)) // it applies only to empty slots
 	}
-	var coming []move
-	if d.hasYoungPod() {
-		coming = roll(d.slots, allowed, b, paused)
-		b.unavailable = -len(d.slots) // no pod can be spared
+	proven, candidate := d.judgeProofs(v.Cluster(), trial)
+
+	next := rollout{
+		slots: d.slots, bounds: b, goal: d.want, want: allowed, candidate: candidate, paused: paused, overdue: in.Fields.Has(overdue),
+	}.decide()
+	d.slots = next.slots
+	for _, s := range d.slots {
+		if s.waiting() { // an additional pod may stand in for it
+			d.learnTemplate(v.Cluster(), s)
+		}
 	}
 	var children []lifecycle.Child
-	for _, m := range roll(d.slots, allowed, b, paused) {
+	for _, m := range next.moves {
 		child := d.child(m)
 		child.Note += d.reasonFor(m, trial, back)
 		children = append(children, child)
 	}
-	if hasNewTurn(d.slots, in) {
-		children = nil
-	}
+
 	out, err := d.status(), d.unfinished(paused)
 	for name, value := range trial { // the order has no effect
 		out["status.trial."+name] = value
 	}
-	maps.Copy(out, turns)
+	out[fieldProofs] = api.List(proven...)
+	writeTurns(out, in.Previous, next, v.Now())
 	writeTies(out, in)
-	d.writeNext(out, coming, v.Cluster())
+	d.writeNext(out, next.coming, v.Cluster())
 	d.writeImages(out, trial)
 	writeScale(out, in, advice, slotsUsed(d.slots), v.Now())
 	writeVerdict(out, in, advice, v.Now())
@@ -199,7 +197,7 @@ func (d *deployment) heldBack(c lifecycle.Cluster) bool {
 }
 
 func newDeployment(in lifecycle.Inputs) *deployment {
-	d := &deployment{in: in, templates: map[string]api.Fields{}, revs: map[string]int64{}, running: map[int]bool{}}
+	d := &deployment{in: in, templates: map[string]api.Fields{}, revs: map[string]int64{}}
 	spec := templateOf(in.Fields)
 	if pins, ok := in.Fields[newestPins]; ok {
 		spec[pod.FieldPins] = pins
@@ -260,16 +258,22 @@ func (d *deployment) keepsData() bool {
 	return false
 }
 
+// guardsData reports whether the volumes of either revision rule out an additional pod.
+func (d *deployment) guardsData() bool {
+	return guardsData(d.in.Fields, d.templates[d.newest]) || guardsData(d.in.Fields, d.templates[d.previous])
+}
+
 func (d *deployment) see(key string) {
 	index, err := strconv.Atoi(key)
 	if err != nil {
 		return // no loop writes such a slot
 	}
 	state := d.in.Fields.String("children." + key + ".state")
-	d.running[index] = state == lifecycle.ChildServing || state == lifecycle.ChildRunning
 	d.slots = append(d.slots, slot{
 		index: index, template: d.in.Fields.String("children." + key + ".template"),
 		serving: state == lifecycle.ChildServing || state == lifecycle.ChildAvailable, leaving: state == lifecycle.ChildLeaving,
+		running: state == lifecycle.ChildServing || state == lifecycle.ChildRunning,
+		proving: d.in.Fields.Has("children." + key + ".proving"), failing: d.in.Fields.Has("children." + key + ".failing"),
 		departure: departureOf(d.in, key),
 	})
 }
@@ -324,7 +328,7 @@ func (d *deployment) status() lifecycle.Outputs {
 		out[at+"pod"] = api.Str(d.key(s.index).Name)
 		out[at+"ready"] = api.Bool(s.serving)
 		out[at+"wanted"] = api.Int(d.revs[d.wanted(s)])
-		if rev := d.revs[s.template]; d.running[s.index] && rev != 0 {
+		if rev := d.revs[s.template]; s.running && rev != 0 {
 			out[at+"running"] = api.Int(rev)
 		} else if before, ok := d.in.Previous[at+"running"]; ok {
 			out[at+"running"] = before
@@ -359,7 +363,7 @@ func (d *deployment) unfinished(paused bool) error {
 		switch {
 		case s.index >= len(d.want):
 			beyond++
-		case (s.serving && d.running[s.index] || d.in.Fields.Bool(fmt.Sprint("children.", s.index, ".completed"))) && (paused || s.template == d.want[s.index]):
+		case (s.works() || d.in.Fields.Bool(fmt.Sprint("children.", s.index, ".completed"))) && (paused || s.template == d.want[s.index]):
 			good++
 		}
 	}
@@ -368,6 +372,8 @@ func (d *deployment) unfinished(paused bool) error {
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
 	case beyond > 0 && whileMoving(d.slots) != nil:
 		return whileMoving(d.slots)
+	case slices.ContainsFunc(d.slots, func(s slot) bool { return s.proving }):
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve, and a changed one has yet to pass its probes and stay up", ready, len(d.want))}
 	case good < len(d.want) && good < ready:
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve (%d up to date)%s", ready, len(d.want), good, d.newValues())}
 	case good < len(d.want):

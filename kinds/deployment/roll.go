@@ -2,11 +2,7 @@ package deployment
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-
-	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/pod"
 )
 
 // slot is one pod of a deployment, as its executor sees it.
@@ -14,35 +10,24 @@ type slot struct {
 	index    int
 	template string // hash of its desired template
 	serving  bool   // it accepts connections, and is not about to stop
+	running  bool   // it runs its template
 	leaving  bool   // it is being deleted
+	// proving is true while it is ready with an unproven template, but has not passed all its probes, or has only just started.
+	// It is young then.
+	proving  bool
+	failing  bool // see keepsFailing; only known beside an additional pod
+	absent   bool // see isAbsent
+	rejected bool // its revision has failed a trial, and has had no other
 	departure
 }
 
-// bounds limit how many pods a rollout may add or take out of service.
-type bounds struct {
-	replicas, surge, unavailable int
-}
+// works reports whether a pod serves with its template, and nothing is left to prove.
+func (s slot) works() bool { return s.serving && s.running && !s.proving }
 
-func boundsOf(f api.Fields, keepsData bool) bounds {
-	b := bounds{replicas: int(replicasOf(f)), surge: int(f.Int("spec.surge")), unavailable: int(f.Int("spec.unavailable"))}
-	if keepsData || f.Bool("spec.perMachine") { // an additional pod would begin with empty volumes, or be a second writer
-		b.surge, b.unavailable = 0, max(b.unavailable, 1)+int(f.Int("machines.silent"))
-	}
-	return b
-}
-
-// pace implements [lifecycle.Rollout.Pace].
-func pace(f api.Fields) string {
-	b := boundsOf(f, pod.HasVolumes(f))
-	switch percent := f.Int(FieldPercent); {
-	case f.Bool(FieldPaused):
-		return "no pod changes while the rollout is paused"
-	case percent < 100:
-		return fmt.Sprintf("the rollout stops at %d%%", percent)
-	case b.surge == 0:
-		return fmt.Sprintf("%d at a time may be unavailable", b.unavailable)
-	}
-	return fmt.Sprintf("%d more may run meanwhile, and %d may be unavailable", b.surge, b.unavailable)
+// mayChange reports whether a pod can get another template now. If the rollout yields, it leaves the serving pods alone.
+func (s slot) mayChange(yields bool) bool {
+	isBusy := s.leaving || s.fallback != "" || (s.moving() && !s.stalled)
+	return !isBusy && !(yields && (s.serving || s.inService))
 }
 
 // move is one change: it removes the slot's pod, or sets the pod's template and creates the pod if
@@ -58,13 +43,13 @@ type move struct {
 //
 // A pod that has been changed is not serving until it is seen to serve again. Whatever the order of
 // events, there are therefore never more than surge additional pods, and no move leaves fewer than
-// replicas - unavailable pods serving. Pods that don't serve are changed and removed freely. If a
+// replicas - unavailable pods serving. Pods that don't serve are removed freely, and get any template but the candidate. If a
 // pod can't be changed within the bounds, a surge pod is created first, in a slot beyond the
 // replicas. The moves are in the order in which they were decided. There are no moves if all that
 // remains is to wait.
 //
 // Pods that leave their machines go first. They keep their templates meanwhile, so a failing revision can't hold them up.
-func roll(slots []slot, want []string, b bounds, paused bool) []move {
+func roll(slots []slot, want []string, c candidate, b bounds, paused bool) []move {
 	r := &rolling{bounds: b, total: len(slots), byIndex: map[int]slot{}}
 	for _, s := range slots {
 		r.byIndex[s.index] = s
@@ -78,11 +63,16 @@ func roll(slots []slot, want []string, b bounds, paused bool) []move {
 			r.unavailable = min(r.unavailable, 0) // the additional pod stays until the end of the move
 		}
 	}
-	r.fill(want)
+
 	held := standIns(slots, b)
+	yields := len(held) > 0
+	if !paused && !yields {
+		slots = r.dismiss(slots, want)
+	}
+	want, trial := r.confine(slots, want, c, yields, paused)
+	r.fill(want)
 	if !paused {
-		slots = r.dismiss(slots, want, held)
-		held = append(held, r.change(want, len(held) > 0)...)
+		held = slices.Concat(held, r.change(want, yields), trial)
 	}
 	if n := count(slots, func(s slot) bool { return s.editWaits() && s.index < b.replicas }); n > 0 { // additional pods give up their room
 		held, r.serving = nil, r.serving+n
@@ -134,15 +124,15 @@ func (r *rolling) fill(want []string) {
 }
 
 // dismiss removes the additional pods that serve with a template for which no pod waits, and returns the other slots.
-// So each revision is first tried in a new pod. A pod that changes without a restart stays ready for a while, even with a wrong probe.
-func (r *rolling) dismiss(slots []slot, want, held []string) []slot {
+// That makes room for an additional pod with the template that is awaited.
+func (r *rolling) dismiss(slots []slot, want []string) []slot {
 	var awaited []string
 	for i, template := range want {
 		if s, exists := r.byIndex[i]; exists && s.template != template {
 			awaited = append(awaited, template)
 		}
 	}
-	if len(awaited) == 0 || len(held) > 0 {
+	if len(awaited) == 0 {
 		return slots
 	}
 
@@ -158,13 +148,12 @@ func (r *rolling) dismiss(slots []slot, want, held []string) []slot {
 }
 
 // change changes the templates of pods. It returns the templates of the pods that must wait until
-// others serve. If it yields, it leaves the serving pods alone.
+// others serve.
 func (r *rolling) change(want []string, yields bool) (held []string) {
 	for i, template := range want {
 		s, exists := r.byIndex[i]
 		switch {
-		case !exists || s.leaving || s.template == template:
-		case s.fallback != "", s.moving() && !s.stalled, yields && (s.serving || s.inService):
+		case !exists || s.template == template || !s.mayChange(yields):
 		case r.disturb(s):
 			r.moves = append(r.moves, move{slot: i, template: template})
 		default:

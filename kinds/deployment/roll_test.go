@@ -97,7 +97,7 @@ func (f *fleet) serving() (n int) {
 
 // act lets the executor decide, and checks each move against the bounds.
 func (f *fleet) act() []move {
-	moves := roll(f.seen(), f.want, f.b, f.pause)
+	moves := roll(f.seen(), f.want, candidate{}, f.b, f.pause)
 	for _, m := range moves {
 		p, exists := f.pods[m.slot]
 		served := exists && p.done
@@ -263,7 +263,7 @@ func TestRollExamples(t *testing.T) {
 		{"one is leaving: its place is not free yet", []slot{{index: 0, template: "A", leaving: true}},
 			[]string{"A"}, bounds{1, 0, 1}, false, "[]"},
 	} {
-		if got := fmt.Sprint(roll(tt.slots, tt.want, tt.b, tt.paused)); got != tt.moves {
+		if got := fmt.Sprint(roll(tt.slots, tt.want, candidate{}, tt.b, tt.paused)); got != tt.moves {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.moves)
 		}
 	}
@@ -275,7 +275,7 @@ func slotOf(index int, template string, serving bool) slot {
 
 func TestNoPodChangesOnAccountOfAStandInWithItsOldTemplate(t *testing.T) {
 	slots := []slot{{index: 0, template: "old", serving: true}, {index: 1, template: "old", serving: true}}
-	if got := roll(slots, []string{"new"}, bounds{replicas: 1, surge: 1}, false); !slices.Equal(got, []move{{slot: 1, remove: true}}) {
+	if got := roll(slots, []string{"new"}, candidate{}, bounds{replicas: 1, surge: 1}, false); !slices.Equal(got, []move{{slot: 1, remove: true}}) {
 		t.Errorf("the moves are %+v", got)
 	}
 }

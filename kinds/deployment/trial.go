@@ -144,20 +144,13 @@ func young(c lifecycle.ChildState, v lifecycle.Cluster) (is bool) {
 	return is
 }
 
-// hasYoungPod reports whether a pod with a desired template is young.
-func (d *deployment) hasYoungPod() bool {
-	return slices.ContainsFunc(d.slots, func(s slot) bool {
-		return s.young && slices.Contains(d.want, s.template)
-	})
-}
-
 // gatesReadiness reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
 func gatesReadiness(p pod.Probe) bool { return p.Name != "liveness" && p.Image == "" }
 
 // everywhere reports whether all pods run the newest revision, except those that belong to silent machines.
 func (d *deployment) everywhere() bool {
 	silent := int(max(d.in.Fields.Int("machines.silent"), d.in.Fields.Int(stranded)))
-	good := slices.DeleteFunc(slices.Clone(d.slots), func(s slot) bool { return !s.serving || !d.running[s.index] || s.template != d.newest })
+	good := slices.DeleteFunc(slices.Clone(d.slots), func(s slot) bool { return !s.works() || s.template != d.newest })
 	return d.unfinished(false) == nil || silent > 0 && len(good) >= max(len(d.want)-silent, 1)
 }
 
@@ -220,7 +213,7 @@ func (d *deployment) try(now time.Time, advice Advice) api.Fields {
 		p, slot := f.Sub(fmt.Sprint("children.", s.index)), api.Int(s.index)
 		watched := !deadline.IsZero() && watchedSlot == slot
 		switch {
-		case s.template != d.newest || s.leaving || s.serving && d.running[s.index]:
+		case s.template != d.newest || s.leaving || s.works():
 		case p.Bool("crashes"), p.Has("trouble") && watched && !now.Before(deadline):
 			delete(t, "deadline")
 			t["failure"] = p["trouble"]
