@@ -218,6 +218,7 @@ func (p *conversion) convert(without []string) error {
 	}
 	finishSites(p)
 	p.joinGuests()
+	p.overlapOnVolumes()
 	p.describeServices()
 	p.tieAdopted()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
