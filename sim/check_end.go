@@ -69,9 +69,9 @@ func (c *checker) open() (invariant int, why string) {
 		return 10, why
 	}
 	if why := discord(c.w); why != "" {
-		return 20, why
+		return 21, why
 	}
-	return 21, crowdedZone(c.w)
+	return 22, crowdedZone(c.w)
 }
 
 // unrest returns why the cluster is not at rest, or "".

@@ -15,6 +15,9 @@ const (
 	fieldStuck = "status.loops.deployment.stuck"
 )
 
+// fieldNoSpare is the derived field of a deployment whose additional pod would need a machine of its own, and has none.
+const fieldNoSpare = "machines.noSpare"
+
 // moveChecker checks invariant 17.
 type moveChecker struct{ w *World }
 
@@ -23,7 +26,7 @@ type moveChecker struct{ w *World }
 func (c moveChecker) turns(now time.Time, in lifecycle.Inputs, out lifecycle.Outputs, changes []lifecycle.Child) {
 	f := in.Fields
 	replicas, unavailable := f.Int("spec.replicas"), f.Int("spec.unavailable")
-	if pod.HasVolumes(f) || len(pod.TiedBy(f)) > 0 || f.String("spec.onLoss") == pod.LossFailover {
+	if pod.HasVolumes(f) || len(pod.TiedBy(f)) > 0 || f.String("spec.onLoss") == pod.LossFailover || f.Has(fieldNoSpare) {
 		unavailable = max(unavailable, 1)
 	}
 	changed := map[string]bool{}

@@ -22,7 +22,7 @@
 // machine.go (a machine and its peer), driver.go (which drives the core), network.go, gossip.go,
 // connections.go, host.go and package disk (its environment), weather.go (the faults and their ranges), people.go,
 // faults.go, removed.go, hostile.go, numbers.go, rot.go, deaddisk.go, pause.go, levels.go,
-// places.go, ranks.go, thief.go, rollout.go, maintenance.go and shutdown.go (the events), and the check files.
+// places.go, ranks.go, thief.go, rollout.go, trials.go, maintenance.go and shutdown.go (the events), and the check files.
 //
 // The invariants of the design are checked here:
 //
@@ -48,8 +48,9 @@
 //	17  planned moves keep the bounds   moveChecker, at each decision about a deployment or its pods
 //	18  a shutdown loses no write       simHost.failedOver, at each failover
 //	19  sync loses no write             syncChecker, at each promotion and write, if [Config.Sync]
-//	20  carried machines agree          discord, at the end: each object has one executor
-//	21  the majority outlives a zone    crowdedZone, at the end, if three zones have managers
+//	20  only a proven revision spreads  trialChecker, at each decision about a deployment with bad revisions
+//	21  carried machines agree          discord, at the end: each object has one executor
+//	22  the majority outlives a zone    crowdedZone, at the end, if three zones have managers
 //
 // To test the checkers, planted_test.go plants bugs (go test -tags planted ./sim). Some faults are
 // invisible to a core and are tested with the real program: a disk that is copied to another

@@ -59,6 +59,9 @@ func (w *World) beginStorm() {
 		return
 	}
 	w.people.begin()
+	if c.trials {
+		w.every(trialEvery, d, w.people.try)
+	}
 	if c.roll {
 		w.every(rollEvery, d, w.people.roll)
 	}

@@ -69,6 +69,7 @@ type container struct {
 	status   host.ContainerStatus
 	restarts uint32
 	exit     host.Exit // its last one
+	probes   int       // counts how often its probes have begun
 }
 
 func newHost(m *machine) *simHost {
@@ -160,6 +161,9 @@ func (c hostContainers) Ensure(_ context.Context, pod host.PodSandbox, specs []h
 	for _, s := range specs {
 		wanted[s.Name] = true
 		out = append(out, h.ensure(in, pod, s))
+		if h.m.w.weather.trials {
+			h.probe(in, in.containers[s.Name])
+		}
 	}
 	maps.DeleteFunc(in.containers, func(name string, _ *container) bool { return !wanted[name] })
 	h.m.w.check.hosted(h)
@@ -206,17 +210,22 @@ func (h *simHost) run(in *instance, c *container) {
 	}
 	w.say("%s runs %s/%s", h.m.name, in.name, c.spec.Name)
 	switch {
-	case c.spec.Image == specs.ImageCrash:
+	case h.crashes(c):
 		h.exitLater(in, c, w.random.host.Between(50*time.Millisecond, time.Second))
 	case w.faulty && w.weather.exit > 0:
 		h.exitLater(in, c, w.random.host.About(w.weather.exit))
 	}
 }
 
+// crashes reports whether a container exits soon after each start.
+func (h *simHost) crashes(c *container) bool {
+	return c.spec.Image == specs.ImageCrash || c.spec.Image == h.m.w.hooks.brokenImage
+}
+
 func (h *simHost) exitLater(in *instance, c *container, life time.Duration) {
 	pid := c.status.PID
 	h.m.w.after(life, func() {
-		if c.status.PID == pid && h.pods[in.id] == in && (h.m.w.faulty || c.spec.Image == specs.ImageCrash) {
+		if c.status.PID == pid && h.pods[in.id] == in && (h.m.w.faulty || h.crashes(c)) {
 			h.exit(in, c, 1)
 		}
 	})

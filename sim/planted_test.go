@@ -184,6 +184,12 @@ var bugs = []bug{
 	{"a rollout takes more out of service than it may", []int{12}, func() hooks {
 		return hooks{config: hasty, weather: func(w *weather) { w.roll = true }}
 	}},
+	{"a pod that is down gets an unproven revision", []int{20}, func() hooks {
+		return hooks{config: decidingBy(asIfByPercentage), weather: trying}
+	}},
+	{"a pod proves a revision with the probes of an earlier one", []int{20}, func() hooks {
+		return hooks{config: decidingBy(ignoreProbes), weather: trying}
+	}},
 	{"all pods of a drained machine move at once", []int{17}, func() hooks {
 		return hooks{config: allAtOnce}
 	}},

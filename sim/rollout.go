@@ -26,6 +26,7 @@ func (w *World) watchRolls() error {
 		kind.Loops[0].Steps[i].Manage = func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
 			out, children, err := decide(v, in)
 			w.check.rollout(in, children)
+			trialChecker{w}.decision(in, children)
 			moveChecker{w}.turns(v.Now(), in, out, children)
 			return out, children, err
 		}
@@ -50,6 +51,9 @@ func (c *checker) rollout(in lifecycle.Inputs, children []lifecycle.Child) {
 	replicas, surge, unavailable := f.Int("spec.replicas"), f.Int("spec.surge"), f.Int("spec.unavailable")
 	if f.Bool("spec.perMachine") {
 		replicas, surge = f.Int("machines.count"), 0
+	}
+	if f.Has(fieldNoSpare) { // the plan says so
+		surge, unavailable = 0, max(unavailable, 1)
 	}
 	total, serving := int64(0), int64(0)
 	state := map[int]string{}

@@ -59,6 +59,7 @@ type weather struct {
 	upgrade     time.Duration // mean interval between machines that get the newer program
 	future      time.Duration // mean interval between changes of the next level
 	roll        bool          // people roll a deployment
+	trials      bool          // people apply revisions of it that may be bad
 	indirect    bool          // its changes also reach the containers through tags and configs
 	bootIDs     bool          // leases name their holder's boot
 	kinds       bool          // people define custom kinds, steps and targets

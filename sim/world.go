@@ -83,6 +83,8 @@ type streams struct {
 // hooks let a test plant a bug between the core and its world, so that the production code needs no
 // switches for tests.
 type hooks struct {
+	// brokenImage exits soon after each start, from when it is set.
+	brokenImage string
 	// devices has the paths below /dev, by machine.
 	devices map[string][]string
 	// config alters the configuration of a core.
