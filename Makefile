@@ -97,8 +97,10 @@ lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACH
 	EDITS=$(EDITS) STARTS=$(STARTS) MACHINES=$(MACHINES) NEWCOMERS=40 go test -count=1 -timeout 0 -v -run TestMany ./sim
 
 ROUNDS := 1000
-soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROUNDS=1000 times each (root)
+STORMS := 1,2,3
+soak: build ## Run a storm of 20 minutes for each of the seeds STORMS=1,2,3; then kill peers and rot disks ROUNDS=1000 times (root)
 	@scripts/packages test
+	go run ./internal/dev/soak/storm -peer $(PROGRAM) -seeds $(STORMS)
 	ROUNDS=$(ROUNDS) go test -count=1 -timeout 0 -v -tags system ./internal/dev/soak
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store

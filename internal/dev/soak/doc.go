@@ -1,11 +1,8 @@
-// Package soak puts real peers under stress for many rounds, and fails if they lose anything. Two tests each start
-// a lab of three machines, whose peers keep their logs in a real store and communicate over real sockets.
+// Package soak puts real peers under stress for many rounds, and fails if they lose anything. The command in the
+// folder storm overlaps operations and faults of all kinds. The tests here each repeat one thing.
 //
-//   - TestKilledWriters kills a peer with SIGKILL while people write to it. After the restart, all acknowledged
+//   - TestKilledWriters kills a peer of a lab with SIGKILL while people write to it. After the restart, all acknowledged
 //     writes are there.
-//
-//   - TestCutAndHealed partitions the machines at random while people write to all of them. Afterwards, all
-//     have the same state, with all acknowledged writes in it.
 //
 //   - TestEntriesThatAreRefused sends entries that are forged, replayed, from another cluster or from a removed
 //     machine. State and log don't change.

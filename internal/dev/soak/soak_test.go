@@ -3,7 +3,6 @@
 package soak
 
 import (
-	"context"
 	"strconv"
 	"sync"
 	"testing"
@@ -50,45 +49,6 @@ func TestKilledWriters(t *testing.T) {
 	f.whole(t)
 	for _, w := range writers {
 		w.check(t, w.machine%machines+1)
-	}
-	report(t, n, writers)
-}
-
-// After a partition with writes on all sides, the machines reach one state that contains all acknowledged writes.
-func TestCutAndHealed(t *testing.T) {
-	f, random, n := need(t), draws(t), rounds(t, 4)
-	var writers []*writer
-	for m := 1; m <= machines; m++ {
-		writers = append(writers, newWriter(t, f, m, 0))
-	}
-	splits := [][][]int{{{1}, {2, 3}}, {{2}, {1, 3}}, {{3}, {1, 2}}, {{1}, {2}, {3}}}
-	for round := range n {
-		ctx, stop := context.WithCancel(t.Context())
-		var busy sync.WaitGroup
-		for _, w := range writers {
-			busy.Go(func() { w.write(ctx) })
-		}
-		pause(t, time.Duration(random.IntN(200))*time.Millisecond)
-		if err := f.lab.Partition(splits[random.IntN(len(splits))]); err != nil {
-			t.Fatal(err)
-		}
-		pause(t, time.Duration(random.IntN(1500))*time.Millisecond)
-		if err := f.lab.Heal(); err != nil {
-			t.Fatal(err)
-		}
-		pause(t, time.Duration(random.IntN(200))*time.Millisecond)
-		stop()
-		busy.Wait()
-		f.whole(t)
-		for _, w := range writers {
-			for m := 1; m <= machines; m++ {
-				w.check(t, m)
-			}
-		}
-		if t.Failed() {
-			t.Fatalf("in round %d", round+1)
-		}
-		progress(t, round+1, n)
 	}
 	report(t, n, writers)
 }

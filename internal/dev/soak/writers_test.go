@@ -36,7 +36,7 @@ func newWriter(t *testing.T, f *field, machine, i int) *writer {
 	t.Helper()
 	w := &writer{
 		f: f, machine: machine, acked: map[int]int{}, tried: map[int]int{},
-		key: &apiv1.Key{Kind: "Pod", Namespace: "default", Name: fmt.Sprintf("%s-%d-%d", name(t), machine, i)},
+		key: &apiv1.Key{Kind: "Pod", Namespace: "default", Name: fmt.Sprintf("killed-%d-%d", machine, i)},
 	}
 	// The pod never runs. Only the log matters.
 	edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: w.key, Fields: map[string]string{
@@ -46,11 +46,6 @@ func newWriter(t *testing.T, f *field, machine, i int) *writer {
 		t.Fatal(err)
 	}
 	return w
-}
-
-func name(t *testing.T) string {
-	t.Helper()
-	return map[bool]string{true: "killed", false: "cut"}[t.Name() == "TestKilledWriters"]
 }
 
 func (f *field) apply(ctx context.Context, machine int, edit *apiv1.Edit) (*apiv1.ApplyResponse, error) {
