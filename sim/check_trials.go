@@ -27,7 +27,8 @@ func (c trialChecker) decision(in lifecycle.Inputs, changes []lifecycle.Child) {
 	}
 
 	replicas, surge, unavailable := f.Int("spec.replicas"), f.Int("spec.surge"), f.Int("spec.unavailable")
-	if slices.ContainsFunc(f.Keys("children"), func(slot string) bool { return f.String("children."+slot+".state") == lifecycle.ChildChanging }) {
+	isDown := func(slot string) bool { return f.String("children."+slot+".state") == lifecycle.ChildChanging }
+	if slices.ContainsFunc(f.Keys("children"), isDown) {
 		c.w.sometimes("a pod is down beside a proven one")
 	}
 	for _, change := range changes {

@@ -55,7 +55,8 @@ func (p *people) try() {
 	p.last++
 	p.waiting[p.last] = asked{m, "try d", nil}
 	p.w.say("user:dora at %s: try d", m.name)
-	m.post(peer.Write{Request: p.last, Author: "user:dora", Message: "try", Edits: []peer.Edit{{Kind: peer.EditApply, Key: rolled, Fields: f}}})
+	edit := peer.Edit{Kind: peer.EditApply, Key: rolled, Fields: f}
+	m.post(peer.Write{Request: p.last, Author: "user:dora", Message: "try", Edits: []peer.Edit{edit}})
 }
 
 // probe reports on the probes of a running container after a while, like the daemon. A wrong probe takes longer to fail.

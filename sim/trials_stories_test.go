@@ -50,11 +50,11 @@ func (s scenario) wantConverged(want bool) {
 	}
 }
 
-// crashAll ends each container once.
-func (s scenario) crashAll() {
+// exitAll ends each container once.
+func (s scenario) exitAll(code uint32) {
 	for _, m := range s.machines {
 		for _, id := range sortedIDs(m.host.pods) {
-			m.host.exit(m.host.pods[id], m.host.pods[id].containers["app"], 1)
+			m.host.exit(m.host.pods[id], m.host.pods[id].containers["app"], code)
 		}
 	}
 	s.runFor(15 * time.Second)
@@ -67,7 +67,7 @@ func TestPodsKeepTheirRevisionDuringATrial(t *testing.T) {
 			s.write(s.machines[0], imageEdit(specs.ImageMissing))
 			s.wantRevisions(want)
 
-			s.crashAll()
+			s.exitAll(1)
 			s.wantRevisions(want)
 			s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: s.pods("default")[1].Key})
 			s.wantRevisions(want)
@@ -92,7 +92,7 @@ func TestARevisionThatPassedOnARetryIsProven(t *testing.T) {
 
 	s.write(s.machines[0], patchOf(appKey, "spec.rollback", `"1h"`))
 	s.write(s.machines[0], imageEdit(specs.ImageMissing))
-	s.crashAll()
+	s.exitAll(1)
 	s.wantRevisions("2 4")
 }
 
@@ -118,7 +118,7 @@ func TestAFixReachesAnAppThatIsBrokenEverywhere(t *testing.T) {
 	for _, bounds := range []string{"", "surge: 0, unavailable: 1,"} {
 		s := newScenario(t, 3, appWith("replicas: 3, "+bounds+plain))
 		s.hooks.brokenImage = specs.ImageGood // as if it had lost its database
-		s.crashAll()
+		s.exitAll(1)
 
 		s.write(s.machines[0], imageEdit("localhost/hello:2"))
 		s.runFor(2 * time.Minute)
@@ -160,4 +160,11 @@ func TestPodsOverlapOnAVolumeOnlyIfTheyMay(t *testing.T) {
 		s.wantRange(1, most, patchOf(appKey, "spec.containers.app.args", api.List("2")))
 		s.wantRevisions("2")
 	}
+}
+
+func TestPodsThatHaveCompletedRunTheNextRevisionOnce(t *testing.T) {
+	s := newScenario(t, 3, appWith("replicas: 2, restart: on-failure, "+plain))
+	s.exitAll(0)
+	s.wantRange(0, 2, patchOf(appKey, "spec.containers.app.args", api.List("2")))
+	s.wantRevisions("2 2")
 }

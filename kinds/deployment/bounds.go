@@ -43,7 +43,11 @@ const noSpare = "machines.noSpare"
 
 // deriveSpare adds noSpare. The other derived fields must have the number of replicas.
 func deriveSpare(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, fields api.Fields) {
-	if exclusion(o.Fields, o.Fields) == "" || o.Fields.Bool("spec.perMachine") || features.Behind(v, features.Orderly) != "" {
+	if exclusion(o.Fields, o.Fields) == "" || o.Fields.Bool("spec.perMachine") {
+		return
+	}
+	v.Follow(api.Key{Kind: "Machine"})
+	if features.Behind(v, features.Orderly) != "" {
 		return
 	}
 
@@ -60,7 +64,6 @@ func deriveSpare(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 		}
 	}
 
-	v.Follow(api.Key{Kind: "Machine"})
 	isSpare := func(m *lifecycle.Object) bool {
 		return !taken[m.Key.Name] && v.Belongs(m.Key.Name) && unfit(v, o, m) == "" && v.Member(m.Key.Name).Alive
 	}

@@ -71,6 +71,7 @@ func (r *rolling) confine(slots []slot, want []string, c candidate, yields, paus
 		case exists && s.template == c.template:
 			onTrial++
 		case template != c.template:
+		case s.completed: // it has nothing to lose, and can prove nothing
 		case exists:
 			allowed[i], waiting = s.template, append(waiting, s)
 		case c.standby == "":

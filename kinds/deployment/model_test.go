@@ -87,7 +87,8 @@ func (w world) String() string {
 	var pods []string
 	for i, p := range w.pods {
 		if p.phase != gone {
-			pods = append(pods, fmt.Sprintf("%d:%s %s%s%s", i, p.version, phaseNames[p.phase], when(p.displaced, " displaced"), when(p.hasTurn, " turn")))
+			move := when(p.displaced, " displaced") + when(p.hasTurn, " turn")
+			pods = append(pods, fmt.Sprintf("%d:%s %s%s", i, p.version, phaseNames[p.phase], move))
 		}
 	}
 	return fmt.Sprintf("wanted %s, proofs %v; %s", w.wanted, w.recorded.proofs(), strings.Join(pods, ", "))

@@ -274,7 +274,7 @@ func (d *deployment) see(key string) {
 		serving: state == lifecycle.ChildServing || state == lifecycle.ChildAvailable, leaving: state == lifecycle.ChildLeaving,
 		running: state == lifecycle.ChildServing || state == lifecycle.ChildRunning,
 		proving: d.in.Fields.Has("children." + key + ".proving"), failing: d.in.Fields.Has("children." + key + ".failing"),
-		departure: departureOf(d.in, key),
+		completed: d.in.Fields.Bool("children." + key + ".completed"), departure: departureOf(d.in, key),
 	})
 }
 
@@ -363,7 +363,7 @@ func (d *deployment) unfinished(paused bool) error {
 		switch {
 		case s.index >= len(d.want):
 			beyond++
-		case (s.works() || d.in.Fields.Bool(fmt.Sprint("children.", s.index, ".completed"))) && (paused || s.template == d.want[s.index]):
+		case (s.works() || s.completed) && (paused || s.template == d.want[s.index]):
 			good++
 		}
 	}
@@ -373,7 +373,8 @@ func (d *deployment) unfinished(paused bool) error {
 	case beyond > 0 && whileMoving(d.slots) != nil:
 		return whileMoving(d.slots)
 	case slices.ContainsFunc(d.slots, func(s slot) bool { return s.proving }):
-		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve, and a changed one has yet to pass its probes and stay up", ready, len(d.want))}
+		const proving = "%d of %d pods serve, and a changed one has yet to pass its probes and stay up"
+		return &lifecycle.Pending{Message: fmt.Sprintf(proving, ready, len(d.want))}
 	case good < len(d.want) && good < ready:
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve (%d up to date)%s", ready, len(d.want), good, d.newValues())}
 	case good < len(d.want):

@@ -14,10 +14,11 @@ type slot struct {
 	leaving  bool   // it is being deleted
 	// proving is true while it is ready with an unproven template, but has not passed all its probes, or has only just started.
 	// It is young then.
-	proving  bool
-	failing  bool // see keepsFailing; only known beside an additional pod
-	absent   bool // see isAbsent
-	rejected bool // its revision has failed a trial, and has had no other
+	proving   bool
+	completed bool // it has no ports, and has ended for good with success
+	failing   bool // see keepsFailing; only known beside an additional pod
+	absent    bool // see isAbsent
+	rejected  bool // its revision has failed a trial, and has had no other
 	departure
 }
 

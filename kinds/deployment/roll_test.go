@@ -275,7 +275,8 @@ func slotOf(index int, template string, serving bool) slot {
 
 func TestNoPodChangesOnAccountOfAStandInWithItsOldTemplate(t *testing.T) {
 	slots := []slot{{index: 0, template: "old", serving: true}, {index: 1, template: "old", serving: true}}
-	if got := roll(slots, []string{"new"}, candidate{}, bounds{replicas: 1, surge: 1}, false); !slices.Equal(got, []move{{slot: 1, remove: true}}) {
+	got := roll(slots, []string{"new"}, candidate{}, bounds{replicas: 1, surge: 1}, false)
+	if !slices.Equal(got, []move{{slot: 1, remove: true}}) {
 		t.Errorf("the moves are %+v", got)
 	}
 }

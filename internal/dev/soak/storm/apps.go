@@ -60,8 +60,8 @@ func (s *storm) workload(app string, version int64, f flaw) string {
 	if app == "tick" {
 		return fmt.Sprintf(`{kind: Job, name: tick, spec: {schedule: "* * * * *", containers: {app: {%s}}}}`, container)
 	}
-	return fmt.Sprintf(`{kind: Deployment, name: %s, spec: {%s containers: {app: {%s, ports: {http: 8080}, probes: {readiness: {http: ":8080/"}}}}}}`,
-		app, ownFields[app], container)
+	container += `, ports: {http: 8080}, probes: {readiness: {http: ":8080/"}}`
+	return fmt.Sprintf("{kind: Deployment, name: %s, spec: {%s containers: {app: {%s}}}}", app, ownFields[app], container)
 }
 
 func mood(version int64) string {

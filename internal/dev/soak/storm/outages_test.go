@@ -8,7 +8,7 @@ import (
 
 func TestAFailedRequestNeedsACauseThatReachesIt(t *testing.T) {
 	at := func(second int) time.Time { return time.Unix(1e9+int64(second), 0) }
-	happened := func(name, app string, machine, from, to int) cause {
+	did := func(name, app string, machine, from, to int) cause {
 		k, _ := kindOf(name)
 		return cause{harm: k.harm, app: app, machine: machine, began: at(from), ended: at(to)}
 	}
@@ -25,22 +25,22 @@ func TestAFailedRequestNeedsACauseThatReachesIt(t *testing.T) {
 		want   bool
 	}{
 		"nothing has happened":              {nil, "solo", 10, false},
-		"a rollout with an additional pod":  {[]cause{happened("change", "solo", 1, 5, 6)}, "solo", 10, false},
-		"a rollout of a database":           {[]cause{happened("change", "notes", 1, 5, 6)}, "notes", 10, true},
-		"a rollout of another database":     {[]cause{happened("change", "orders", 1, 5, 6)}, "notes", 10, false},
-		"a drain":                           {[]cause{happened("drain", "solo", 2, 5, 15)}, "solo", 10, false},
+		"a rollout with an additional pod":  {[]cause{did("change", "solo", 1, 5, 6)}, "solo", 10, false},
+		"a rollout of a database":           {[]cause{did("change", "notes", 1, 5, 6)}, "notes", 10, true},
+		"a rollout of another database":     {[]cause{did("change", "orders", 1, 5, 6)}, "notes", 10, false},
+		"a drain":                           {[]cause{did("drain", "solo", 2, 5, 15)}, "solo", 10, false},
 		"a bad revision":                    {[]cause{bad}, "solo", 10, false},
-		"just after a crash":                {[]cause{bad, happened("kill", "solo", 2, 10, 10)}, "solo", 12, true},
-		"long after a crash in a trial":     {[]cause{bad, happened("kill", "solo", 2, 10, 10)}, "solo", 40, false},
+		"just after a crash":                {[]cause{bad, did("kill", "solo", 2, 10, 10)}, "solo", 12, true},
+		"long after a crash in a trial":     {[]cause{bad, did("kill", "solo", 2, 10, 10)}, "solo", 40, false},
 		"a start with a bad revision":       {[]cause{bad, down}, "solo", 90, true},
-		"before a power cut":                {[]cause{happened("power", "solo", 2, 20, 30)}, "solo", 10, false},
-		"a power cut under the app":         {[]cause{happened("power", "solo", 2, 5, 30)}, "solo", 50, true},
-		"long after it":                     {[]cause{happened("power", "solo", 2, 5, 30)}, "solo", 70, false},
-		"a power cut elsewhere":             {[]cause{happened("power", "solo", 3, 5, 30)}, "solo", 10, false},
-		"a power cut where visitors enter":  {[]cause{happened("power", "solo", 1, 5, 30)}, "solo", 10, true},
-		"a fault holds up a move":           {[]cause{happened("move", "notes", 1, 5, 6), happened("power", "web", 3, 9, 60)}, "notes", 80, true},
-		"one fault leaves the majority":     {[]cause{happened("power", "web", 3, 5, 60)}, "orders", 30, false},
-		"two faults cost a lease its votes": {[]cause{happened("power", "web", 3, 5, 60), happened("freeze", "web", 4, 9, 60)}, "orders", 30, true},
+		"before a power cut":                {[]cause{did("power", "solo", 2, 20, 30)}, "solo", 10, false},
+		"a power cut under the app":         {[]cause{did("power", "solo", 2, 5, 30)}, "solo", 50, true},
+		"long after it":                     {[]cause{did("power", "solo", 2, 5, 30)}, "solo", 70, false},
+		"a power cut elsewhere":             {[]cause{did("power", "solo", 3, 5, 30)}, "solo", 10, false},
+		"a power cut where visitors enter":  {[]cause{did("power", "solo", 1, 5, 30)}, "solo", 10, true},
+		"a fault holds up a move":           {[]cause{did("move", "notes", 1, 5, 6), did("power", "web", 3, 9, 60)}, "notes", 80, true},
+		"one fault leaves the majority":     {[]cause{did("power", "web", 3, 5, 60)}, "orders", 30, false},
+		"two faults cost a lease its votes": {[]cause{did("power", "web", 3, 5, 60), did("freeze", "web", 4, 9, 60)}, "orders", 30, true},
 	} {
 		processes := []process{{app: tt.app, machine: 2, began: at(0)}}
 		history := timeline{causes: tt.causes, processes: processes, now: at(200)}
