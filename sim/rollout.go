@@ -138,9 +138,13 @@ func (v watchedCluster) Children(parent *lifecycle.Object, loop string) []lifecy
 type editsSeen struct {
 	heads  uint64
 	fields api.Fields
+	// leased counts its volumes with a lease. A person who turns their failover on or off restarts all pods, and the plan says so.
+	leased int
 }
 
-func editsOf(o *lifecycle.Object) editsSeen { return editsSeen{o.Heads, o.Fields} }
+func editsOf(o *lifecycle.Object) editsSeen {
+	return editsSeen{o.Heads, o.Fields, len(o.Results["storage"].Outputs.Keys("status.leases"))}
+}
 
 // replaced checks the other half of invariant 12: a pod that counts as available stays so until its next edit.
 func (c *checker) replaced(m *machine, in *instance, old *container) {
@@ -149,7 +153,7 @@ func (c *checker) replaced(m *machine, in *instance, old *container) {
 		return
 	}
 	o, known := m.core.ByID(in.id)
-	if known && o.Heads == then.heads && maps.Equal(o.Fields, then.fields) {
+	if known && o.Heads == then.heads && maps.Equal(o.Fields, then.fields) && editsOf(o).leased == then.leased {
 		c.w.fail(12, "%s restarts %s for revision %d, with which the rollout has counted it as available", m.name, in.name, o.Rev)
 	}
 }

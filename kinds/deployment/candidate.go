@@ -30,7 +30,7 @@ func (p proofs) without(template string) proofs {
 }
 
 // proves reports whether a pod has passed the probes of its own template, and has stayed up with it.
-func (s slot) proves() bool { return s.serving && s.running && !s.young && !s.rejected }
+func (s slot) proves() bool { return s.serving && s.running && !s.young && !s.disqualified }
 
 // candidate is a template on trial. The zero value means that every template may spread.
 type candidate struct {

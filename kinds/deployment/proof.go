@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
@@ -16,29 +17,31 @@ import (
 // fieldProofs lists the proven templates that pods have, or may get.
 const fieldProofs = "status.loops." + LoopDeployment + ".proofs"
 
-// recordedProofs returns the proofs of a status. Version 0.3.0 records none, but says if all pods were ready with the newest template.
-func recordedProofs(status api.Fields) proofs {
-	if status.Has(fieldProofs) || !succeeded(status.Sub("status.trial")) || status.Int("status.updated") == 0 {
-		return status.Strings(fieldProofs)
-	}
+// provenAtRest returns the newest template of a deployment's last result, if all pods have served ever since, and for long enough.
+// A deployment's first pods prove their template so, without another result. So do those of version 0.3.0, which records no proofs.
+func provenAtRest(last lifecycle.Result, now time.Time) (template string, ok bool) {
+	_, rest, _ := strings.Cut(last.Outputs.String("status.trial.id"), "-")
+	template, _, _ = strings.Cut(rest, "-")
+	return template, last.Phase == lifecycle.PhaseDone && last.Outputs.Int("status.updated") > 0 && now.Sub(last.Finished) >= minUptimeAgain
+}
 
-	_, rest, _ := strings.Cut(status.String("status.trial.id"), "-")
-	template, _, _ := strings.Cut(rest, "-")
-	return proofs{template}
+// isProving reports whether a ready pod has yet to pass a probe, or has only just started.
+func isProving(p *lifecycle.Object, c lifecycle.Cluster) bool {
+	return young(lifecycle.ChildState{Object: p, Ready: true}, c) || !pod.PassedProbes(p)
 }
 
 // deriveTrial adds, below the paths of the pods, what decides whether they prove a template, and where its trial takes place.
-// A deployment's first template is proven by the first ready pod, since no pod waits for that.
+// While nothing is proven, no pod waits for a proof.
 func deriveTrial(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, paths []string, fields api.Fields) {
 	status := o.Results[StepPods].Outputs
-	proven := recordedProofs(status)
+	proven := proofs(status.Strings(fieldProofs))
 	if len(proven) == 0 || features.Behind(v, features.Orderly) != "" {
 		return
 	}
 
 	hasAdditional := int64(len(children)) > status.Int("status.replicas")
 	for i, c := range children {
-		if c.Ready && !proven.has(fields.String(paths[i]+".template")) && (young(c, v) || !pod.PassedProbes(c.Object)) {
+		if c.Ready && !proven.has(fields.String(paths[i]+".template")) && isProving(c.Object, v) {
 			fields[paths[i]+".proving"] = "true"
 		}
 		if hasAdditional && c.Trouble.Step == "schedule" {
@@ -68,14 +71,21 @@ func (d *deployment) judgeProofs(c lifecycle.Cluster, trial api.Fields) (proofs,
 		return nil, candidate{}
 	}
 
+	proven := proofs(d.in.Previous.Strings(fieldProofs))
 	for i := range d.slots {
 		s := &d.slots[i]
 		if p, exists := c.Object(d.key(s.index)); exists {
-			s.rejected = !slices.Contains(d.want, s.template) && p.Fields.Int("spec.parent.revision") == trial.Int("rejected")
+			isRejected := !slices.Contains(d.want, s.template) && p.Fields.Int("spec.parent.revision") == trial.Int("rejected")
+			s.disqualified = isRejected || (s.serving && !proven.has(s.template) && isProving(p, c))
 			s.absent = isAbsent(p, c)
 		}
 	}
-	proven := recordedProofs(d.in.Previous).with(d.slots)
+	if o, ok := c.Object(d.in.Key); ok {
+		if template, ok := provenAtRest(o.Results[StepPods], c.Now()); ok && !proven.has(template) {
+			proven = append(proven, template)
+		}
+	}
+	proven = proven.with(d.slots)
 	if trial.Has("failure") && !slices.Contains(d.want, d.newest) {
 		proven = proven.without(d.newest)
 	}

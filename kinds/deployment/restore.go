@@ -31,6 +31,7 @@ func (d *deployment) halt() (lifecycle.Outputs, []lifecycle.Child, error) {
 	out := d.in.Previous.Clone()
 	maps.DeleteFunc(out, func(path, _ string) bool { return api.Below(path, "status.slots") || path == fieldHalted.Path })
 	delete(out, fieldNext)
+	out[fieldProofs] = api.List() // they were made with other data, and only the restored revision may run on this
 	out["status.ready"], out["status.updated"] = api.Int(0), api.Int(0)
 
 	id, message := volume.Halts(d.in.Fields)

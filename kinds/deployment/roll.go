@@ -18,7 +18,8 @@ type slot struct {
 	completed bool // it has no ports, and has ended for good with success
 	failing   bool // see keepsFailing; only known beside an additional pod
 	absent    bool // see isAbsent
-	rejected  bool // its revision has failed a trial, and has had no other
+	// disqualified is true if it proves nothing although it serves: its revision is rejected, or a first pod is still young.
+	disqualified bool
 	departure
 }
 
