@@ -67,7 +67,7 @@ func (c *Parts) Change(ctx context.Context, message string, edits ...*apiv1.Edit
 
 // Workloads returns a session that acts and prints for this command line.
 func (c *Parts) Workloads() workloads.Session {
-	return workloads.Session{Peer: c.Conn.Peer(), Author: c.Conn.Author(), Out: c.Term.Out, Say: c.Term.Say}
+	return workloads.Session{Peer: c.Conn.Peer(), Author: c.Conn.Author(), Out: c.Term.Logs(), Say: c.Term.Say}
 }
 
 // Fork returns the parts for another command line, with their own terminal and caches. They share the connection to the peer.

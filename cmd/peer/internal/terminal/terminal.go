@@ -21,6 +21,7 @@ type Terminal struct {
 	RawErrs   io.Writer       // likewise for Errs
 	Meter     *progress.Meter // nil unless Errs is a terminal
 	Color     bool
+	Screen    bool // the output is a terminal
 	Width     int  // of the output's terminal; 0 if the output is no terminal
 	wide      bool // tables keep their whole values, whatever the width
 	// Redrawn says that a live view shows the notes below the answer, and cuts the answer first. Timeless says that it only compares
@@ -35,7 +36,7 @@ type Terminal struct {
 // Colored reports whether the output is a terminal that shows colours and whose user hasn't disabled them
 // (https://no-color.org).
 func Colored() bool {
-	return term.IsTerminal(int(os.Stdout.Fd())) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	return IsScreen() && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
 // Columns returns the width of the output's terminal, or 0 if the output is no terminal.

@@ -32,6 +32,7 @@ An unreachable machine is named on standard error. The exit code is 1 if a pod t
 its lines follow when its machine is back. POD@MACHINE marks a line that a member reports for a pod that is not on it
 now.
 
+A terminal gets the colours of the output, and its other control characters as text. A pipe gets the bytes unchanged.
 Lines of up to 16 MiB stay whole, or 1 MiB in a stream. A machine keeps at most 512 MiB from 2,000 ended pods.`
 
 // LogsCommand returns `peer logs`.
@@ -187,7 +188,7 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 	return lines.Err()
 }
 
-// print prints a line as the container wrote it, with its colors.
+// print prints a line of a container or a site.
 func (r *logReader) print(prefix string, l *apiv1.LogLine) {
 	if r.stamps {
 		prefix += time.Unix(0, l.GetTimeNs()).UTC().Format("2006-01-02T15:04:05.000Z") + " "
@@ -195,5 +196,5 @@ func (r *logReader) print(prefix string, l *apiv1.LogLine) {
 	if l.GetStream() == measure.StreamAccess {
 		prefix += l.GetMachine() + " | "
 	}
-	_, _ = io.WriteString(r.c.Term.Out, prefix+string(bytes.TrimSuffix(l.GetLine(), []byte("\n")))+"\n") // execute reports an error
+	_, _ = io.WriteString(r.c.Term.Logs(), prefix+string(bytes.TrimSuffix(l.GetLine(), []byte("\n")))+"\n") // execute reports an error
 }
