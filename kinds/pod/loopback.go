@@ -11,8 +11,9 @@ import (
 var loopbackFields = []api.Field{
 	{Path: "spec.containers.*.loopbackPorts.*", Type: api.TypePort, Since: features.Hosting,
 		Doc: "A port at 127.0.0.1 of the pod's machine that leads to the container's port of this name, for TCP and UDP. If it is " +
-			"taken, the pod runs without it. It opens once no other program has listened on it for a minute. A host port of any " +
-			"namespace takes it over. Connections end when the peer restarts."},
+			"taken, the pod runs without it. It opens once no other program has listened on it for a minute. A host port takes it " +
+			"over. Listing a port that another namespace lists, here or in hostPorts, needs the role privileged. Connections end " +
+			"when the peer restarts."},
 }
 
 // LoopbackPortTaken is the code of a finding that a pod's machine has.

@@ -2,14 +2,17 @@ package pod
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
 var byHostPort = lookup.Index{Name: "host ports", Terms: func(o *lifecycle.Object) []string {
-	if !HasHostPorts(o.Fields) {
+	if !HasHostPorts(o.Fields) && len(LoopbackPorts(o.Fields)) == 0 {
 		return nil
 	}
 	return []string{anyHostPort}
@@ -18,13 +21,11 @@ var byHostPort = lookup.Index{Name: "host ports", Terms: func(o *lifecycle.Objec
 // anyHostPort is the only term of byHostPort, since a range can have thousands of ports.
 const anyHostPort = "any"
 
-// foreignPorts implements [lifecycle.Admission.Privilege] for every spec that has the fields of a pod. A pod that takes a host port
-// of another namespace would get that namespace's clients on its machine.
+// foreignPorts implements [lifecycle.Admission.Privilege] for every spec that has the fields of a pod. A pod that takes a port of
+// another namespace would get that namespace's clients on its machine, at once or while its pod is stopped.
 func foreignPorts(d *lifecycle.Draft, r lifecycle.Edited) string {
-	added := hostPortSet(r.After)
-	for port := range hostPortSet(r.Before) {
-		delete(added, port)
-	}
+	added := addedPorts(HostPorts(r.Before), HostPorts(r.After))
+	maps.Copy(added, addedPorts(machinePorts(r.Before), LoopbackPorts(r.After)))
 	if len(added) == 0 {
 		return ""
 	}
@@ -34,7 +35,7 @@ func foreignPorts(d *lifecycle.Draft, r lifecycle.Edited) string {
 			if other.Key.Namespace == r.Key.Namespace {
 				continue
 			}
-			for _, p := range HostPorts(other.Fields) {
+			for _, p := range machinePorts(other.Fields) {
 				if added[p.Host] {
 					const format = "%s needs another host port than %d, which belongs to namespace %s"
 					return fmt.Sprintf(format, r.Key, p.Host, other.Key.Namespace)
@@ -45,10 +46,16 @@ func foreignPorts(d *lifecycle.Draft, r lifecycle.Edited) string {
 	return ""
 }
 
-func hostPortSet(f api.Fields) map[uint16]bool {
-	set := map[uint16]bool{}
-	for _, p := range HostPorts(f) {
-		set[p.Host] = true
+// machinePorts returns the host ports of a spec, and its ports at 127.0.0.1. A host port answers there too.
+func machinePorts(f api.Fields) []host.HostPort { return slices.Concat(HostPorts(f), LoopbackPorts(f)) }
+
+func addedPorts(before, after []host.HostPort) map[uint16]bool {
+	added := map[uint16]bool{}
+	for _, p := range after {
+		added[p.Host] = true
 	}
-	return set
+	for _, p := range before {
+		delete(added, p.Host)
+	}
+	return added
 }

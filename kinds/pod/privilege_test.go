@@ -37,15 +37,30 @@ func TestDefaultCapabilitiesAndTheTimeZoneWeakenNothing(t *testing.T) {
 	}
 }
 
-func TestAPortOnTheLoopbackReservesNoHostPort(t *testing.T) {
-	edit := lifecycle.Edited{Key: api.Key{Kind: "Pod", Namespace: "a"}, After: api.Fields{"spec.containers.c.hostPorts.p": "81"}}
-	for group, refused := range map[string]bool{"hostPorts": true, "loopbackPorts": false} {
+func TestAPortOfAnotherNamespaceNeedsThePrivilege(t *testing.T) {
+	listing := func(group, port string) api.Fields { return api.Fields{"spec.containers.c." + group + ".p": port} }
+	groups := []string{"hostPorts", "loopbackPorts"}
+	for _, theirs := range groups {
 		cluster := kindtest.NewCluster()
-		cluster.All = append(cluster.All, &lifecycle.Object{
-			Key: api.Key{Kind: "Pod", Namespace: "b"}, Fields: api.Fields{"spec.containers.c." + group + ".p": "81"},
-		})
-		if why := foreignPorts(&lifecycle.Draft{Cluster: cluster}, edit); (why != "") != refused {
-			t.Errorf("beside %s: got %q", group, why)
+		cluster.All = append(cluster.All, &lifecycle.Object{Key: api.Key{Kind: "Deployment", Namespace: "b"}, Fields: listing(theirs, "81")})
+
+		for _, ours := range groups {
+			for name, c := range map[string]struct {
+				namespace     string
+				before, after api.Fields
+				refused       bool
+			}{
+				"their port":          {"a", nil, listing(ours, "81"), true},
+				"another port":        {"a", nil, listing(ours, "82"), false},
+				"the same namespace":  {"b", nil, listing(ours, "81"), false},
+				"an unchanged clash":  {"a", listing(ours, "81"), listing(ours, "81"), false},
+				"a clash that widens": {"a", listing("loopbackPorts", "81"), listing(ours, "81"), ours == "hostPorts"},
+			} {
+				edit := lifecycle.Edited{Key: api.Key{Kind: "Pod", Namespace: c.namespace}, Before: c.before, After: c.after}
+				if why := foreignPorts(&lifecycle.Draft{Cluster: cluster}, edit); (why != "") != c.refused {
+					t.Errorf("%s in %s, beside %s: got %q, want a refusal: %t", name, ours, theirs, why, c.refused)
+				}
+			}
 		}
 	}
 }
