@@ -3,6 +3,7 @@
 package oci
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/oci/testimage"
 )
 
 func member(t *testing.T, h http.Handler) imagestore.Member {
@@ -107,6 +109,39 @@ func TestATagMeansTheImageThatItWasLastGiven(t *testing.T) {
 	first.knows(member(t, second.Images().ForMembers()))
 	first.resolves(t, later)
 	second.resolves(t, later)
+}
+
+// A pod that asks the registry again gets its image. The tag still means the loaded one, also after a pull that could not know of it.
+func TestNoPullMovesALoadedTag(t *testing.T) {
+	ref := startRegistry(t, open) + "/shop/probe:1"
+	published := digestOf(t, push(t, ref, ""))
+	holder, other, cutOff := newNode(t, "a"), newNode(t, "b"), newNode(t, "c")
+
+	var archive bytes.Buffer
+	own := testimage.Options{Ref: ref, Binary: shared.binary, Env: []string{"BUILD=own"}}
+	if err := testimage.Build(holder.ctx, &archive, own); err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := holder.Images().Import(holder.ctx, &archive)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	nodes := map[string]*node{"the holder": holder, "another machine": other, "a machine that was cut off": cutOff}
+	other.knows(member(t, holder.Images().ForMembers()))
+	for name, n := range nodes {
+		if got, err := n.Images().Renew(n.ctx, ref); err != nil || got != published {
+			t.Errorf("a restart on %s gets %q, %v; want the registry's %q", name, got, err, published)
+		}
+	}
+
+	holder.knows(member(t, other.Images().ForMembers()), member(t, cutOff.Images().ForMembers()))
+	cutOff.knows(member(t, holder.Images().ForMembers()))
+	for name, n := range nodes {
+		if got, err := n.Images().Ensure(n.ctx, ref); err != nil || got != loaded[0].Digest {
+			t.Errorf("on %s, the tag means %q, %v; want the loaded %q", name, got, err, loaded[0].Digest)
+		}
+	}
 }
 
 func TestAPushedImageSurvivesItsMachine(t *testing.T) {

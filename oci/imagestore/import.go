@@ -109,7 +109,7 @@ func (s *Store) accept(ctx context.Context, name string, target ocispec.Descript
 	if err := s.settle(ctx, ref, target); err != nil {
 		return err
 	}
-	if err := s.name(ctx, ref, version{target, s.next(ctx, ref)}, true); err != nil {
+	if err := s.name(ctx, ref, version{target, s.next(ctx, ref), originLoaded}, true); err != nil {
 		return err
 	}
 	s.announce(ctx, ref)

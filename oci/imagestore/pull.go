@@ -57,7 +57,7 @@ func (s *Store) pull(ctx context.Context, ref imageRef) error {
 			return nil
 		}
 
-		return s.download(ctx, ref, version{target, s.next(ctx, ref)}, s.swarm(ctx, ref), from)
+		return s.download(ctx, ref, version{target, s.next(ctx, ref), originPulled}, s.swarm(ctx, ref), from)
 	})
 	if err != nil && errors.Is(context.Cause(ctx), errLoaded) {
 		return errLoaded

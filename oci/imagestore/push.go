@@ -180,7 +180,7 @@ func (r request) putManifest() error {
 	}
 	if ref.digest != "" {
 		// Collect removes this name like that of a pulled image.
-		err = r.store.name(ctx, ref, version{target, time.Now()}, false)
+		err = r.store.name(ctx, ref, version{target, time.Now(), originLoaded}, false)
 	} else {
 		err = r.store.accept(r.Context(), ref.name, target)
 	}

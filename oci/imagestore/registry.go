@@ -166,8 +166,10 @@ func (r request) manifest() error {
 		if err != nil {
 			return err
 		}
-		d = image.Target.Digest
-		r.w.Header().Set(sinceHeader, sinceOf(image).Format(time.RFC3339Nano))
+		v := versionOf(image)
+		d = v.target.Digest
+		r.w.Header().Set(sinceHeader, v.since.Format(time.RFC3339Nano))
+		r.w.Header().Set(originHeader, string(v.origin))
 	}
 	return r.open(d, func(blob io.ReadSeeker) error {
 		raw, desc, err := readManifest(bufio.NewReaderSize(blob, 16<<10), ref)

@@ -29,8 +29,8 @@ const (
 	stalled = 30 * time.Second
 	// leastProgress is how many bytes a member must send within that time. Otherwise the next one continues.
 	leastProgress = 16 << 10
-	// sinceHeader carries labelSince with a manifest.
-	sinceHeader = "Starling-Since"
+	// These headers carry labelSince and labelOrigin with the manifest of a tag.
+	sinceHeader, originHeader = "Starling-Since", "Starling-Origin"
 	// lastYear bounds a member's times, so that a later one can always be written.
 	lastYear = 9000
 	// firstAsked is the number of members that are asked for a part first. All are asked if those fail.
@@ -144,6 +144,10 @@ func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool
 		defer answer.Body.Close()
 		if since, _ := time.Parse(time.RFC3339Nano, answer.Header.Get(sinceHeader)); since.Year() < lastYear && !m.Untrusted {
 			v.since = since
+		}
+		v.origin = originUnknown
+		if told := origin(answer.Header.Get(originHeader)); (told == originLoaded || told == originPulled) && !m.Untrusted {
+			v.origin = told
 		}
 		_, v.target, err = readManifest(answer.Body, w.ref)
 

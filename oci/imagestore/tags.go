@@ -19,21 +19,49 @@ import (
 // or pulled the image sets it, and other machines copy it.
 const labelSince = "starling.dev/since"
 
+// labelOrigin holds the [origin] of a tag's image. Other machines copy it, unlike labelLoaded.
+const labelOrigin = "starling.dev/origin"
+
+// origin says how a tag got its image.
+type origin string
+
+const (
+	originLoaded origin = "loaded" // or pushed, which takes the role privileged
+	originPulled origin = "pulled" // for any pod
+	// originUnknown is that of an image from a machine of an earlier release.
+	originUnknown origin = "unknown"
+)
+
 // version is the meaning of a tag from some time on.
 type version struct {
 	target ocispec.Descriptor
 	since  time.Time
+	origin origin
 }
 
+// compare orders versions by their time. But no pull overrides a load, since the load's machines may only have been unreachable.
 func (v version) compare(w version) int {
+	switch {
+	case v.origin == originLoaded && w.origin == originPulled:
+		return 1
+	case v.origin == originPulled && w.origin == originLoaded:
+		return -1
+	}
 	return cmp.Or(v.since.Compare(w.since), cmp.Compare(v.target.Digest, w.target.Digest))
 }
 
-func sinceOf(image images.Image) time.Time {
+func versionOf(image images.Image) version {
+	v := version{target: image.Target, since: image.CreatedAt}
 	if t, err := time.Parse(time.RFC3339Nano, image.Labels[labelSince]); err == nil {
-		return t
+		v.since = t
 	}
-	return image.CreatedAt
+
+	told := origin(image.Labels[labelOrigin]) // earlier releases wrote none
+	v.origin = cmp.Or(told, originPulled)
+	if told != originPulled && image.Labels[labelLoaded] != "" {
+		v.origin = originLoaded
+	}
+	return v
 }
 
 // Renew implements host.Images. If the registry does not answer, it keeps the current
@@ -51,9 +79,9 @@ func (s *Store) Refresh(ctx context.Context, given string) (digest, stale string
 	}
 	defer s.reportProgress(ctx)()
 
-	failed := s.renew(s.in(ctx), ref)
+	current, failed := s.renew(s.in(ctx), ref)
 	if failed == nil {
-		digest, err = s.Ensure(ctx, given)
+		digest, err = s.Ensure(ctx, current.given)
 		return digest, "", err
 	}
 
@@ -66,17 +94,35 @@ func (s *Store) Refresh(ctx context.Context, given string) (digest, stale string
 	return image.Target().Digest.String(), failed.Error(), nil
 }
 
-// renew pulls the image of a tag if the registry now has another image for it.
-func (s *Store) renew(ctx context.Context, ref imageRef) error {
+// renew pulls the image that the registry now has for a tag, and returns a reference to it. A loaded tag keeps its meaning for all
+// other pods, so the registry's image is then known only by its digest.
+func (s *Store) renew(ctx context.Context, ref imageRef) (imageRef, error) {
 	if ref.local() || ref.digest != "" {
-		return nil
+		return ref, nil
 	}
+	if s.latest(ctx, ref).origin == originLoaded {
+		return s.pullByDigest(ctx, ref)
+	}
+
 	unlock, err := s.refs.Lock(ctx, ref.name)
 	if err != nil {
-		return err
+		return ref, err
 	}
 	defer unlock()
-	return s.pull(ctx, ref)
+	return ref, s.pull(ctx, ref)
+}
+
+func (s *Store) pullByDigest(ctx context.Context, tag imageRef) (imageRef, error) {
+	digest, err := s.Head(ctx, tag.given)
+	if err != nil {
+		return tag, err
+	}
+	pinned, err := parseRef(tag.given + "@" + digest)
+	if err != nil {
+		return tag, err
+	}
+	_, err = s.ensure(ctx, pinned, true)
+	return pinned, err
 }
 
 // catchUp gets the image that a name was last given on any reachable manager, so that all pods of one spec run the
@@ -88,7 +134,7 @@ func (s *Store) catchUp(ctx context.Context, ref imageRef, called time.Time) err
 	}
 	began, members := time.Now(), s.swarm(ctx, ref)
 	v, found := members.newest(ctx, missing != nil && ref.local())
-	if found && (missing != nil || v.target.Digest != held.Target().Digest && v.compare(version{held.Target(), sinceOf(held.Metadata())}) > 0) {
+	if found && (missing != nil || v.replaces(versionOf(held.Metadata()))) {
 		err := s.tryEndpoints(ctx, ref, func(registry *endpoint) error { return s.download(ctx, ref, v, members, registry) })
 		if step, ok := errors.AsType[*lifecycle.Error](err); ok && step.Code == api.ImagePlatform && missing == nil {
 			err = nil // each architecture has its own image of this name
@@ -103,6 +149,12 @@ func (s *Store) catchUp(ctx context.Context, ref imageRef, called time.Time) err
 	return nil
 }
 
+// replaces reports whether a machine that holds a version must take v. The same image may have been loaded since it was pulled.
+func (v version) replaces(held version) bool {
+	differs := v.target.Digest != held.target.Digest || (v.origin == originLoaded && held.origin != originLoaded)
+	return differs && v.compare(held) > 0
+}
+
 // Latest returns the image that a localhost tag was last given on any reachable manager, and when. It returns "" for other names.
 func Latest(ctx context.Context, s *Store, given string) (digest string, since time.Time) {
 	ref, err := parseRef(given)
@@ -110,24 +162,30 @@ func Latest(ctx context.Context, s *Store, given string) (digest string, since t
 		return "", time.Time{}
 	}
 
-	ctx = s.in(ctx)
-	v, _ := s.swarm(ctx, ref).newest(ctx, false)
-	if held, err := s.client.ImageService().Get(ctx, ref.name); err == nil && v.compare(version{held.Target, sinceOf(held)}) < 0 {
-		v = version{held.Target, sinceOf(held)}
-	}
+	v := s.latest(s.in(ctx), ref)
 	return v.target.Digest.String(), v.since
+}
+
+// latest returns the version of a tag that counts among this machine and the reachable managers, or zero if none has one.
+func (s *Store) latest(ctx context.Context, ref imageRef) version {
+	v, _ := s.swarm(ctx, ref).newest(ctx, false)
+	if held, err := s.client.ImageService().Get(ctx, ref.name); err == nil && v.compare(versionOf(held)) < 0 {
+		return versionOf(held)
+	}
+	return v
 }
 
 // next returns the time for a new version of a tag. It is later than all known ones, even if a clock was wrong.
 func (s *Store) next(ctx context.Context, ref imageRef) time.Time {
 	theirs, _ := s.swarm(ctx, ref).newest(ctx, false)
 	held, _ := s.client.ImageService().Get(ctx, ref.name)
-	return slices.MaxFunc([]time.Time{time.Now(), theirs.since, sinceOf(held)}, time.Time.Compare).Add(1)
+	return slices.MaxFunc([]time.Time{time.Now(), theirs.since, versionOf(held).since}, time.Time.Compare).Add(1)
 }
 
 // name gives a name to an image. If another image had the name, it loses it.
 func (s *Store) name(ctx context.Context, ref imageRef, v version, loaded bool) error {
-	image := images.Image{Name: ref.name, Target: v.target, Labels: map[string]string{labelSince: v.since.UTC().Format(time.RFC3339Nano)}}
+	labels := map[string]string{labelSince: v.since.UTC().Format(time.RFC3339Nano), labelOrigin: string(v.origin)}
+	image := images.Image{Name: ref.name, Target: v.target, Labels: labels}
 	if loaded {
 		image.Labels[labelLoaded] = "yes"
 	}
