@@ -46,8 +46,7 @@ func (h *tcpHistory) noteSilent(list []container.Unanswered, now time.Time) {
 		return
 	}
 
-	inCluster := slices.IndexFunc(list, func(u container.Unanswered) bool { return u.Server != "" })
-	next := list[max(inCluster, 0)]
+	next := slices.MinFunc(list, func(a, b container.Unanswered) int { return cmp.Compare(innocence(a), innocence(b)) })
 	if cmp.Or(next.Server, next.To) != cmp.Or(h.silent.Server, h.silent.To) {
 		h.first = now
 	}
@@ -55,18 +54,38 @@ func (h *tcpHistory) noteSilent(list []container.Unanswered, now time.Time) {
 	h.silent, h.last = next, now
 }
 
+// innocence ranks silent destinations by how usual their silence is.
+func innocence(u container.Unanswered) int {
+	switch {
+	case u.Server == "":
+		return 2
+	case u.Sleeps:
+		return 1
+	}
+	return 0
+}
+
 // silentServers describes the destinations that owe a pod the answer to a first packet.
 func (n *Network) silentServers(c runningContainer) (list []container.Unanswered) {
 	ownerOf := owners(n.Directory)
 	for i, to := range linux.Unanswered(c.process.PID) {
-		u := container.Unanswered{To: to.String()}
-		u.Server, u.Machines = serverAndMachines(n.Directory, ownerOf(to.Addr()), c.Pod)
+		owner := ownerOf(to.Addr())
+		u := container.Unanswered{To: to.String(), Sleeps: sleeps(owner)}
+		u.Server, u.Machines = serverAndMachines(n.Directory, owner, c.Pod)
 		if u.Server == "" && i == 0 { // no other outside one is named
 			u.Link = n.sideLinkTo(to.Addr())
 		}
 		list = append(list, u)
 	}
 	return list
+}
+
+// sleeps reports whether a connection to the owner of an address may have to wake a pod.
+func sleeps(o service.Owner) bool {
+	if o.Service != nil {
+		return slices.ContainsFunc(o.Service.Endpoints, func(e service.Endpoint) bool { return e.Sleeps })
+	}
+	return o.Pod != nil && o.Pod.Sleeps
 }
 
 // serverAndMachines names the workload or service that owns an address, and some machines of its pods other than the client's.

@@ -13,11 +13,11 @@ import (
 var unanswered = rules.Rule[Snapshot]{
 	Kind: "Pod", Code: pod.ConnectionsUnanswered,
 	Means: "A pod has repeated 5 first packets of TCP connections. That is a warning if a server of the cluster stays silent for 10 " +
-		"seconds. Otherwise it is a cause of failures and slowness, unless more than 3 destinations are silent. It ends a minute " +
-		"later.",
+		"seconds, and has no spec.sleep. Otherwise it is a cause of failures and slowness, unless more than 3 destinations are " +
+		"silent. It ends a minute later.",
 	Judge: func(c Snapshot) []finding.Finding {
 		u := c.Network.Unanswered
-		isHarm := u.Server != "" && u.Lasted >= 10*time.Second
+		isHarm := u.Server != "" && !u.Sleeps && u.Lasted >= 10*time.Second // one that can't wake has SleepFailed
 		if u.Repeats < 5 || (u.Destinations > 3 && !isHarm) {
 			return nil
 		}
@@ -29,6 +29,9 @@ var unanswered = rules.Rule[Snapshot]{
 		}
 		if u.Server == "" {
 			f.Remedy = finding.Advise("Check that %s is the right address, that the server is up, and that no firewall drops the packets.", u.To)
+		}
+		if u.Sleeps {
+			f.Sentence += ", as is usual while its pods wake"
 		}
 		if isHarm {
 			f.Layer, f.Severity, f.Symptom = finding.Harm, finding.Warning, finding.Unreachable

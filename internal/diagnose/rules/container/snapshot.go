@@ -90,6 +90,8 @@ type Unanswered struct {
 	// Server is the workload or service with that address, or "". Machines has the other machines that run its pods.
 	Server   string
 	Machines []string
+	// Sleeps says that the server's pods may sleep, so that its connections wait while they wake.
+	Sleeps bool
 	// Link is a link of the machine whose subnet has that address, unless it is the uplink.
 	Link string
 }
