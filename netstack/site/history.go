@@ -25,6 +25,7 @@ type history struct {
 	successes        int         // of all time
 	failures, others []row       // the most recent comes last
 	urls             *servedURLs // shared by the targets of a route, so it outlasts a rollout
+	known            regressions // likewise
 	answered         bool        // whether the pod has ever answered in the route's protocol
 
 	periodStart time.Time
@@ -109,12 +110,7 @@ func (h *history) add(key rowKey, hash uint64, visitor netip.Addr, now time.Time
 	r.streak++
 	r.visitor, r.hash, r.successes = visitor, hash, h.successes
 	r.alsoServed = r.alsoServed || h.urls.has(hash)
-	if visitor.Is6() && !visitor.IsPrivate() { // one host has a whole prefix, while each pod has one private address
-		visitor = netip.PrefixFrom(visitor, 64).Masked().Addr()
-	}
-	if len(r.visitors) < traffic.ManyVisitors && !slices.Contains(r.visitors, visitor) {
-		r.visitors = append(r.visitors, visitor)
-	}
+	r.visitors = withVisitor(r.visitors, visitor, traffic.ManyVisitors)
 }
 
 // touch moves a row to the end, or creates it there. It evicts the oldest rare row, so a scanner's many paths replace each other.

@@ -24,8 +24,11 @@ func targetOf(site api.Key, r Route, pod netip.AddrPort) target {
 }
 
 // allPods returns the target that stands for the whole route.
-func (t target) allPods() target {
-	t.pod = netip.AddrPort{}
+func (t target) allPods() target { return t.at(netip.AddrPort{}) }
+
+// at returns the target of another pod of the route.
+func (t target) at(pod netip.AddrPort) target {
+	t.pod = pod
 	return t
 }
 
@@ -53,8 +56,6 @@ func (o *outcomes) record(t target, e event, now time.Time) {
 	key, hash := rowKey{result: e.result, status: e.status, request: e.host, limit: e.limit}, uint64(0)
 	if e.request != nil {
 		hash = hashOf(e.request)
-	}
-	if e.request != nil && e.result != traffic.Served {
 		key.request, key.query = patternOf(e.request), e.request.URL.RawQuery != ""
 	}
 
@@ -65,6 +66,16 @@ func (o *outcomes) record(t target, e event, now time.Time) {
 		h.addSuccess(hash, now)
 	} else {
 		h.add(key, hash, e.visitor, now)
+	}
+
+	if e.request == nil || !t.pod.IsValid() {
+		return
+	}
+	switch e.result {
+	case traffic.Served:
+		h.known.addSuccess(key.request, e.visitor, now)
+	case traffic.ServerError, traffic.Closed, traffic.Timeout: // a visitor can give up any request
+		h.known.addFailure(key.request, e, t.pod, now)
 	}
 }
 
@@ -78,9 +89,10 @@ func (o *outcomes) historyLocked(t target) *history {
 
 	h := new(history)
 	if t.pod.IsValid() {
-		h.urls = o.historyLocked(t.allPods()).urls
+		route := o.historyLocked(t.allPods())
+		h.urls, h.known = route.urls, route.known
 	} else {
-		h.urls = new(servedURLs)
+		h.urls, h.known = new(servedURLs), regressions{}
 	}
 	o.of[t] = h
 	return h
@@ -101,6 +113,12 @@ func (o *outcomes) rows(sites []Site, endpoints Endpoints, now time.Time) (list 
 		}
 	}
 	o.of = current
+
+	for t, h := range current {
+		if !t.pod.IsValid() {
+			list = h.known.appendRows(list, t, func(pod netip.AddrPort) bool { return current[t.at(pod)] != nil }, now)
+		}
+	}
 	return list
 }
 

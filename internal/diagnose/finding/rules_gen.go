@@ -4,7 +4,7 @@ package finding
 
 var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"AddressStale", "A variable or an argument has an address of the cluster that no pod or service has. A cause of failures and slowness."}},
-	{"Pod", Doc{"ConnectionsUnanswered", "A pod has repeated 5 first packets of TCP connections. That is a warning if a server of the cluster stays silent for 10 " + "seconds. Otherwise it is a cause of failures and slowness, unless more than 3 destinations are silent. It ends a minute " + "later."}},
+	{"Pod", Doc{"ConnectionsUnanswered", "A pod has repeated 5 first packets of TCP connections. That is a warning if a server of the cluster stays silent for 10 " + "seconds, and has no spec.sleep. Otherwise it is a cause of failures and slowness, unless more than 3 destinations are " + "silent. It ends a minute later."}},
 	{"Pod", Doc{"CPUThrottled", "A container was throttled at its CPU limit for 25 % of the last minute. A cause of slowness."}},
 	{"Pod", Doc{"OpenFilesExhausted", "A process has 95 % of the open files that its limit permits. A cause of failures and slowness."}},
 	{"Pod", Doc{"MountEmpty", "A mounted directory of the machine is empty, as the mount point of a missing disk is. Only `why` shows that."}},
@@ -66,6 +66,7 @@ var ruleDocs = []ruleDoc{
 	{"Site", Doc{"RedirectLoop", "Ready pods of a route redirect requests to the same URL, as often as in ServerErrors."}},
 	{"Site", Doc{"RequestKeepsFailing", "One method and path has lately got the same error 5 times, or no answer. A 4xx counts if the request has also succeeded. " + "Only `why` shows that."}},
 	{"Site", Doc{"RequestOftenSlow", "5 recent requests with the same method and path have each taken a second or more. Only `why` shows that."}},
+	{"Site", Doc{"RequestRegressed", "A method and path that used to work gets a status of 500 or more, or no answer: at least 5 times, for 3 addresses, and " + "for 30 seconds. Other requests don't count. It ends when it works for 2 addresses, with the pod, or 5 minutes after the " + "last failure."}},
 	{"Site", Doc{"RequestsRejected", "A route has served nothing lately, and its pods have answered one request 5 times with the same 4xx. Only `why` shows " + "that."}},
 	{"Site", Doc{"RequestsTimeOut", "Ready pods of a route miss its timeout for half of their requests, or as often as in ServerErrors. Visitors who give up " + "after a second count only after 30 seconds without a success, for the front page, 3 paths, or a request other than GET that " + "once succeeded."}},
 	{"Site", Doc{"RequestsTooLarge", "A route has lately refused 5 requests, because their bodies exceed its `maxBody`. Only `why` shows that."}},

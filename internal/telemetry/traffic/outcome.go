@@ -37,6 +37,9 @@ const (
 	Overlong    Result = "overlong"    // the body is longer than its Content-Length
 )
 
+// Regressed is the result of a row that sums, over all pods of a route, the failures of a request since it last worked.
+const Regressed Result = "regressed"
+
 // IsFailure reports whether a pod has failed the request.
 func (r Result) IsFailure() bool {
 	return r.IsOfConnection() || r == Closed || r == Timeout || r == Abandoned || r == ServerError || r == Loop
@@ -67,6 +70,8 @@ type Outcome struct {
 	// Count covers the pod's last 30 to 60 seconds, or longer until that makes 20 successes and failures.
 	Count int
 	Last  time.Time
+	// First is the time of the first failure of a [Regressed] request, from which its Count runs.
+	First time.Time `json:",omitzero"`
 	// Streak counts the requests since the pod's last success, and ServedSince the pod's successes since Last. One of them is 0.
 	// Relapses counts how often the outcome has returned after a success.
 	Streak, ServedSince, Relapses int `json:",omitempty"`

@@ -43,6 +43,7 @@ var SiteRules = rules.Set[Site]{
 	connectionsFail,
 	protocolWrong,
 	redirectLoop,
+	requestRegressed,
 	requestsTimeOut,
 	serverErrors,
 	someRequestsFail,

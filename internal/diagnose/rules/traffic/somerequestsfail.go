@@ -19,7 +19,7 @@ var someRequestsFail = rules.Rule[Site]{
 			isShare := t.failed >= minFailures && t.failed*10 >= t.failed+t.served
 			isIntermittent := t.relapses >= 2*len(r.Pods) || t.relapses >= minFailures // unlike an outage that begins or ends
 			hasEnded := t.hasRecovered() && t.servedSince*t.failed >= 8*(t.served-t.servedSince)
-			if !isShare || !isIntermittent || hasEnded || len(r.Verdict().Pods) > 0 {
+			if !isShare || !isIntermittent || hasEnded || len(r.Verdict().Pods) > 0 || len(r.regressed()) > 0 {
 				continue
 			}
 
