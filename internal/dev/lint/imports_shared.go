@@ -20,7 +20,7 @@ func diagnoseRules() []Rule {
 			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/standby", "internal/telemetry/usage", "kinds/machine", "kinds/pod",
 			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",
-			"netstack/site", "netstack/wireguard", "oci", "oci/datadir", "oci/imagestore", "peer", "volumes",
+			"netstack/site", "netstack/wireguard", "oci", "oci/datadir", "oci/imagestore", "peer", "volumes", "kinds", "kinds/job",
 		}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy", "internal/base/secretname"}},
 		{Of: "internal/diagnose/inspect", Own: []string{

@@ -25,7 +25,7 @@ type Collectors struct {
 
 // Checks returns what this machine observes beside the findings of [Doctor.Findings].
 func (c Collectors) Checks() []observe.Check {
-	return []observe.Check{
+	return keepingRunCauses(c.Containers.Core, []observe.Check{
 		c.Faults,
 		observe.NewCheck("the ports of pods", 30*time.Second, c.Network.checkPorts),
 		c.Containers.limits(c.Network),
@@ -56,5 +56,5 @@ func (c Collectors) Checks() []observe.Check {
 		observe.NewCheck("the lookups of pods", 30*time.Second, c.Traffic.checkLookups),
 		c.Containers.details(),
 		c.Storage.check("the contents of volumes", time.Hour, measureVolume),
-	}
+	})
 }

@@ -60,6 +60,8 @@ type endedPod struct {
 // afterRun matches the pod's index and attempt, which follow the run's name in a ticket.
 var afterRun = lazy.Regexp(`-\d+(?:-retry\d+)?$`)
 
+func runOf(ticket string) string { return afterRun().ReplaceAllString(ticket, "") }
+
 // endOf returns nil if no container of a pod has ended.
 func endOf(o *lifecycle.Object) []endedPod {
 	result, ticket := o.Results["container"], o.Fields.String(pod.FieldTicket)
@@ -70,7 +72,7 @@ func endOf(o *lifecycle.Object) []endedPod {
 
 	p := endedPod{workload: o.Key.String(), at: result.Finished}
 	if ticket != "" {
-		p.workload, p.run = pod.Owner(o), afterRun().ReplaceAllString(ticket, "")
+		p.workload, p.run = pod.Owner(o), runOf(ticket)
 	}
 	for _, name := range result.Outputs.Keys("status.containers") {
 		is := api.Child("status.containers", name)
