@@ -30,15 +30,15 @@ type contacts struct {
 	lost   map[string]bool // the machines that were heard, and are silent now
 }
 
-// note records that a machine has changed the state that it had since a time.
-func (c *contacts) note(machine string, alive bool, since, now time.Time) {
+// note records that a machine has changed the state that it had since a time. It reports whether that ends a silence.
+func (c *contacts) note(machine string, alive bool, since, now time.Time) (isBack bool) {
 	wasLost := c.lost[machine]
 	if c.lost == nil {
 		c.lost = map[string]bool{}
 	}
 	c.lost[machine] = !alive
 	if alive && !wasLost && now.Sub(since) < firstContact {
-		return
+		return false
 	}
 
 	c.number++
@@ -47,6 +47,7 @@ func (c *contacts) note(machine string, alive bool, since, now time.Time) {
 		contact.Away = now.Sub(since)
 	}
 	c.list = append(slices.Delete(c.list, 0, max(len(c.list)+1-maxContacts, 0)), contact)
+	return alive
 }
 
 // Contacts returns the contacts after the one with a number, oldest first, and the latest number.

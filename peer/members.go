@@ -17,7 +17,10 @@ func (c *Core) receiveMembership(e Membership) {
 	}
 
 	if m, known := c.turn.Trust.Known.ByID(e.Machine); known && !m.Removed {
-		c.contacts.note(m.Name, e.Alive, since, c.turn.Now)
+		isBack := c.contacts.note(m.Name, e.Alive, since, c.turn.Now)
+		if isBack {
+			engine.Returned(c.engine, m.Name)
+		}
 	}
 	c.silence.Forget(e.Machine)
 	c.engine.MemberChanged(c.turn.Trust.NameOf(e.Machine))

@@ -169,3 +169,38 @@ func (c *cluster) home(name string) int {
 	}
 	return n
 }
+
+// The log calls a pod ready until its machine reports otherwise, which it can't do at once after a boot.
+func TestAPodIsNotReadyBetweenABootAndItsStart(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(time.Second)
+	c.write(1, pod(t, "web", hello))
+	c.run(10 * time.Second)
+	home := c.home("web")
+	other := c.cores[home%3].core
+	want := func(when string, verdict lifecycle.State) {
+		t.Helper()
+		if seen, _ := other.See(podKey("web")); seen.Eval.Verdict != verdict {
+			t.Errorf("%s: the pod is %s, want %s", when, seen.Eval.Verdict, verdict)
+		}
+	}
+
+	machine := c.cores[home-1].core.Self().ID
+	other.Step(c.now, Membership{Machine: machine, Alive: false})
+	other.Step(c.now, Membership{Machine: machine, Alive: true})
+	want("its machine has just returned", lifecycle.Progressing)
+	c.run(7 * time.Second)
+	want("its machine has had the time to report", lifecycle.Converged)
+
+	// The check of the containers has begun when their end is reported.
+	own := c.cores[home-1].core
+	before, _ := own.See(podKey("web"))
+	own.Step(c.now, engine.Again{Key: podKey("web"), Step: "container"})
+	own.Ready()
+	own.Step(c.now, engine.Lost{Key: podKey("web"), ID: before.Object.ID, Step: "container", At: c.now, Code: api.ContainerExited})
+	if now, _ := own.See(podKey("web")); now.Object.Status().Bool("status.ready") {
+		t.Error("the log calls the pod ready while its containers start again")
+	}
+	c.run(time.Second)
+	want("its containers run again", lifecycle.Converged)
+}

@@ -138,7 +138,7 @@ func TestTargetThatWasTakenAway(t *testing.T) {
 	}
 	clear(c.cut)
 	c.connect()
-	c.run(5 * time.Second)
+	c.run(7 * time.Second)
 	for i, n := range c.cores {
 		seen, _ := n.core.See(podKey("db"))
 		if seen.Eval.Goal != api.TargetReady || seen.Eval.Verdict != lifecycle.Converged || !seen.Object.Status().Bool("status.ready") {

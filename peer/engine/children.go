@@ -38,6 +38,7 @@ type childMemo struct {
 type childSetting struct {
 	kinds          *registry.Registration
 	goal, executor string
+	ready          lifecycle.Phase // which a doubt changes
 }
 
 // holds reports whether another evaluation would give the same state.
@@ -56,7 +57,7 @@ func (m *childMemo) holds(snap *lifecycle.Object, setting childSetting, v *view)
 // childState returns the state of a child.
 func (e *evaluator) childState(t *tracked, v *view) lifecycle.ChildState {
 	snap := e.derive(t, v)
-	setting := childSetting{e.catalog.reg, e.table.goal(t), e.membership.executor(t)}
+	setting := childSetting{e.catalog.reg, e.table.goal(t), e.membership.executor(t), snap.Results[readyStep].Phase}
 	m := t.cached().asChild
 	if m == nil || !m.holds(snap, setting, v) {
 		m = &childMemo{setting: setting, from: e.turn.Now}

@@ -117,6 +117,7 @@ func (e *Engine) settle() {
 		e.table.mark(t.ref)
 	}
 	e.catchesUp()
+	e.endDoubts()
 	e.endJoinWait()
 	e.ensureMachines()
 	e.ask()
@@ -176,7 +177,7 @@ func (e *Engine) NextWake() time.Time {
 	if len(e.agenda.queue) > 0 {
 		return e.turn.Now
 	}
-	start := turn.Earliest(e.loader.nextLook(), e.barrier.lateUntil, e.barrier.newUntil)
+	start := turn.Earliest(e.loader.nextLook(), e.barrier.lateUntil, e.barrier.newUntil, e.evaluator.returns.nextEnd())
 	return turn.Earliest(e.agenda.wakes.next(e.turn.Now), e.nextAsk(), start, e.leases.NextWake())
 }
 

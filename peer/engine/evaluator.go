@@ -33,6 +33,8 @@ type evaluator struct {
 	health map[string]map[string]Probed
 	// advice holds the last advice for each object that this machine has executed, by identity.
 	advice map[string]deployment.Advice
+
+	returns returns
 }
 
 // concerns reports whether this peer may have something to do for the object: as its executor, on
@@ -67,12 +69,13 @@ func (e *evaluator) verdictNow(t *tracked) lifecycle.State {
 	return t.kind.Graph.Evaluate(snap, e.table.goal(t), e.env(t, snap)).Verdict
 }
 
-// derive adds the fields that the kind computes from other objects.
+// derive adds the fields that the kind computes from other objects, and any doubt about a pod's readiness.
 func (e *evaluator) derive(t *tracked, v *view) *lifecycle.Object {
 	if t.kind.Derive == nil {
 		return t.snap()
 	}
-	return e.withDerived(t.kind, t.snap(), t.kind.Derive(t.snap(), v), v)
+	snap := e.withDerived(t.kind, t.snap(), t.kind.Derive(t.snap(), v), v)
+	return e.withDoubt(t, snap, v.forQuery)
 }
 
 func (e *evaluator) withDerived(kind *registry.Compiled, o *lifecycle.Object, derived api.Fields, v *view) *lifecycle.Object {

@@ -26,6 +26,7 @@ func (e *recorder) lost(l Lost) {
 		return
 	}
 	if _, busy := t.running[l.Step]; busy {
+		e.unready(t, l)
 		return // the running attempt will notice
 	}
 	t.lostAt = e.turn.Now.UnixMilli()
@@ -39,6 +40,17 @@ func (e *recorder) lost(l Lost) {
 	}
 	reg.RetryAt = e.turn.Now.Add(backoff(step.Retry, int(reg.Failures), e.turn.Random.Uint64())).UnixMilli()
 	e.write(t, &step, reg)
+}
+
+// unready takes a pod out of service while a running attempt restores its containers. Such an attempt may have begun as a mere check,
+// of which the others hear only at its end. The register has no reads, so the step ready decides again then.
+func (e *recorder) unready(t *tracked, l Lost) {
+	step, known := t.kind.Graph.Step(readyStep)
+	ready := t.snap().Results[readyStep]
+	if !known || l.Step != containerStep || !isReady(ready) || ready.Executor != e.turn.Self.Name {
+		return
+	}
+	e.write(t, &step, crdt.Register{Phase: crdt.PhaseStarted, Outputs: lifecycle.Outputs{"status.ready": "false"}})
 }
 
 // failuresAfter returns how many failures a step keeps after a success. A step that renews its effect without failing, as for a worker
