@@ -58,6 +58,8 @@ func (s Session) Run(ctx context.Context, key *apiv1.Key, follow bool) (exit int
 		f.look(ctx, o, job.Requested(n))
 		status := api.Fields(o.GetStatus())
 		switch run := status.Sub("status.runs." + job.Requested(n)); {
+		case o.GetDeleting():
+			return 0, fmt.Errorf("%s is being deleted", client.KeyOf(key))
 		case run.String("state") == job.Succeeded:
 			return 0, nil
 		case run.String("state") == job.Failed:
@@ -102,19 +104,32 @@ type position struct{ ms, lines int64 }
 // look prints the new lines, and why the run is held up. After an error, the next call continues.
 func (f *follower) look(ctx context.Context, parent *apiv1.Object, run string) {
 	pods, _ := f.pods(ctx, parent)
+	pods = slices.DeleteFunc(pods, func(p *apiv1.Object) bool {
+		return !strings.HasPrefix(api.Fields(p.GetFields()).String(pod.FieldTicket), run+"-")
+	})
+
+	isQueued := api.Fields(parent.GetStatus()).Sub("status.runs."+run).String("state") == job.Queued
+	if isQueued || (parent.GetVerdict() == "blocked" && parent.GetPhase() != "failed" && len(pods) == 0) {
+		f.sayWhy(ctx, parent)
+	}
 	for _, p := range pods {
-		if !strings.HasPrefix(api.Fields(p.GetFields()).String(pod.FieldTicket), run+"-") {
-			continue
-		}
-		if (p.GetVerdict() == "blocked" || p.GetVerdict() == "failed") && p.GetPhase() != f.said {
-			why, _ := f.Peer.Why(ctx, &apiv1.WhyRequest{Key: p.GetKey()})
-			f.Say("%s", why.GetSentence())
-			f.said = p.GetPhase()
+		if p.GetVerdict() == "blocked" || p.GetVerdict() == "failed" {
+			f.sayWhy(ctx, p)
 		}
 		for _, container := range api.Fields(p.GetStatus()).Keys("status.containers") {
 			f.print(ctx, p, container)
 		}
 	}
+}
+
+// sayWhy says what holds an object up, once for each phase.
+func (f *follower) sayWhy(ctx context.Context, o *apiv1.Object) {
+	if o.GetPhase() == f.said {
+		return
+	}
+	why, _ := f.Peer.Why(ctx, &apiv1.WhyRequest{Key: o.GetKey()})
+	f.Say("%s", why.GetSentence())
+	f.said = o.GetPhase()
 }
 
 func (f *follower) print(ctx context.Context, p *apiv1.Object, container string) {

@@ -57,6 +57,9 @@ func (s Session) Restart(ctx context.Context, key *apiv1.Key, applied func(*apiv
 // isGone reports whether an error says that a pod no longer exists, as the additional one after a rollout.
 func isGone(err error) bool { return client.Is(err, api.NotFound) }
 
+// sayAfter is how long a restarted pod may be in trouble before the cause is printed.
+const sayAfter = 20 * poll
+
 // awaitSteady waits until a pod has been ready for a second. It gives up after a minute of trouble.
 func (s Session) awaitSteady(ctx context.Context, key *apiv1.Key) error {
 	for ready, trouble := time.Duration(0), time.Duration(0); ready < time.Second && wake.After(ctx, poll); {
@@ -69,6 +72,10 @@ func (s Session) awaitSteady(ctx context.Context, key *apiv1.Key) error {
 			return fmt.Errorf("%s is not ready again, so no further pod was restarted; see `peer why %[1]s`", client.KeyOf(key))
 		case o.GetVerdict() == "progressing":
 			ready = 0
+		case trouble == sayAfter:
+			why, _ := s.Peer.Why(ctx, &apiv1.WhyRequest{Key: key}) // the next round reports a lost peer
+			s.Say("waiting until %s is ready again: %s", client.KeyOf(key), why.GetSentence())
+			fallthrough
 		default:
 			ready, trouble = 0, trouble+poll
 		}

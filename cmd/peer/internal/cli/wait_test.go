@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -117,13 +116,15 @@ func TestGetWatches(t *testing.T) {
 	}
 }
 
-func TestWaitDoubtsTheOldStateOfAMachineThatReturns(t *testing.T) {
-	f := watching(podAt("blocked", "ready", stepIs("ready", "waiting")), podAt("converged", "ready", stepIs("ready", "done")))
-	var isBack atomic.Bool
-	f.machines = func() (*apiv1.MachinesResponse, error) {
-		return &apiv1.MachinesResponse{Machines: []*apiv1.MachineInfo{{Name: "m2", Alive: isBack.Swap(true)}}}, nil
+func TestWaitEndsIfTheObjectCantGetThere(t *testing.T) {
+	of := func(kind string, fields api.Fields) *fake {
+		state := podAt("converged", "ready", &apiv1.StepStatus{Step: "ready", State: "done", Target: true})
+		state.Object.Key.Kind, state.Object.Fields = kind, fields
+		return watching(state)
 	}
-
-	f.run(t, "wait", "web", "--timeout", "1s").wantErr(t, exit.TimedOut, "is not ready")
-	f.run(t, "wait", "web").wantOut(t) // no machine is silent now
+	of("Job", nil).run(t, "wait", "job/web", "--for", "stopped").wantErr(t, exit.Error, "job/web is never stopped")
+	of("Pod", nil).run(t, "wait", "web", "--for", "drained").wantErr(t, exit.Error, "pod/web is never drained")
+	of("Service", nil).run(t, "wait", "service/web", "--for", "completed").wantErr(t, exit.Error, "only jobs and pods do")
+	of("Pod", api.Fields{"spec.restart": api.Str("always")}).run(t, "wait", "web", "--for", "completed").
+		wantErr(t, exit.Error, "pod/web never completes", "restart: always")
 }

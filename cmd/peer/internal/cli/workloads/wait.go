@@ -13,7 +13,6 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/base/wake"
 )
 
 // WaitCommand returns `peer wait`.
@@ -24,10 +23,10 @@ func WaitCommand(c *command.Parts) *cobra.Command {
 		Use: "wait OBJ|PROJECT...", Short: "Wait until objects reach a state",
 		Long: "Wait until objects are converged, deleted, or at a target (ready, running, stopped, drained), or until a step of\n" +
 			"their lifecycle is done. With completed, wait until all containers of a pod have exited successfully. Write\n" +
-			"the kind of an object that does not exist yet, as in deployment/web. If a container has failed permanently, return\n" +
-			"an error at once. On a timeout, print the reason and exit with code 124.\n\n" +
-			"A project is ready when its apps are, and its jobs that run once have succeeded. If a silent machine returns\n" +
-			"during the wait, its pods are checked again five seconds later.",
+			"the kind of an object that does not exist yet, as in deployment/web. If the object can't get there, as after a\n" +
+			"permanent failure, return an error at once. After five seconds, say what it waits for. On a timeout, print the\n" +
+			"reason and exit with code 124.\n\n" +
+			"A project is ready when its apps are, and its jobs that run once have succeeded.",
 		Example:           "  peer wait shop\n  peer wait web --for ready --timeout 2m\n  peer wait migration --for completed --timeout 10m",
 		Args:              command.ObjectArgs(1, -1),
 		ValidArgsFunction: c.Complete.Objects,
@@ -77,7 +76,7 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 	}
 	defer states.Close()
 
-	back := comeback{peer: c.Conn.Peer()}
+	defer tellCauses(ctx, c, key, condition)()
 	for existed := false; states.Receive(); {
 		state := states.Msg()
 		met, err := client.Holds(state, condition)
@@ -85,9 +84,6 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 		case met && state.GetGone() && !existed:
 			noteNeverExisted(ctx, c, client.KeyOf(key))
 			return nil
-		case met && back.isDoubtful(ctx, state):
-			wake.After(ctx, reportTime)
-			return waitFor(ctx, c, key, condition)
 		case err != nil || met:
 			return err
 		case state.GetGone() && existed:
@@ -95,7 +91,9 @@ func waitFor(ctx context.Context, c *command.Parts, key *apiv1.Key, condition st
 		case state.GetGone():
 			sayMissing(ctx, c, client.KeyOf(key))
 		}
-		back.observe(ctx, state)
+		if err := checkAttainable(state, condition); err != nil {
+			return err
+		}
 		existed = existed || !state.GetGone()
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < deadlineSlack {
