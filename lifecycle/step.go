@@ -197,6 +197,8 @@ type Member struct {
 	Alive bool
 	// Since is when that was first seen.
 	Since time.Time
+	// Answered is when its kernel has last answered since then, although its peer does not. Only the homes of volumes are asked.
+	Answered time.Time
 	// Silent is true once a majority of the voters, when asked, finds the machine silent too.
 	Silent bool
 	// Reprieved is true while the voters are not asked about the machine, since their majority has just returned.

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/wire"
 )
 
@@ -14,6 +16,8 @@ type view struct {
 	alive, connected bool
 	// pendingAlive and pendingUp are true while a correction is on its way.
 	pendingAlive, pendingUp bool
+	// knocking is true while the other machine's kernel is asked at intervals.
+	knocking bool
 }
 
 // truth returns what gossip would say if it were never wrong: a machine is alive if it answers,
@@ -85,6 +89,29 @@ func (n *network) tellAlive(a, b *machine, settled bool) {
 		}
 		a.post(peer.Membership{Machine: b.id, Alive: alive})
 	}
+	n.beginKnocking(a, b)
+}
+
+// beginKnocking makes a machine ask the kernel of a silent one, for as long as a volume may wait for its peer.
+func (n *network) beginKnocking(a, b *machine) {
+	if v := &n.views[a.index][b.index]; !v.alive && !v.knocking && a != b {
+		v.knocking = true
+		a.later(volume.KnockEvery/10, func() { n.knock(a, b) })
+	}
+}
+
+func (n *network) knock(a, b *machine) {
+	if !a.core.AwaitsPeer(b.name) {
+		n.views[a.index][b.index].knocking = false
+		return
+	}
+
+	reaches := n.open(a, b) && (n.connections == nil || n.connections.dialable(a, b))
+	if b.powered && b.core == nil && reaches {
+		n.w.sometimes("the kernel of a dead peer answers")
+		a.post(engine.KernelAnswered{Machine: b.id})
+	}
+	a.later(volume.KnockEvery, func() { n.knock(a, b) })
 }
 
 func (n *network) tellUp(a, b *machine) {
@@ -100,6 +127,11 @@ func (n *network) tellUp(a, b *machine) {
 func (n *network) introduce(a *machine) {
 	for i := range n.views[a.index] {
 		n.views[a.index][i] = view{}
+	}
+	for _, b := range n.w.machines {
+		if b.core == nil {
+			n.beginKnocking(a, b)
+		}
 	}
 	n.changed()
 }

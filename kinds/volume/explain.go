@@ -262,6 +262,14 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		}
 	}
 	for _, other := range g.volumes {
+		if other.Home() == home && awaitsPeer(s.Cluster, other) {
+			left := other.patienceEnd(s.Cluster.Member(home)).Sub(s.Now).Round(time.Second)
+			return fmt.Sprintf("the kernel of %s still answers and a failover would lose writes, so it waits up to %s more for that peer",
+					home, api.FormatDuration(left)),
+				finding.Advise("Start the peer of %s. To give up the writes since the last copy now, use `peer volume recover`.", home)
+		}
+	}
+	for _, other := range g.volumes {
 		if grace := other.grace(); s.Now.Sub(of.Eval.SilentSince) < grace {
 			return fmt.Sprintf("it fails over after its grace of %s, if a majority of the voters agrees", grace), back
 		}

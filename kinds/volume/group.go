@@ -180,7 +180,8 @@ func (g *group) successor() Request {
 	if slices.ContainsFunc(g.users, func(u User) bool { return u.Unguarded && u.Runs == stay.Machine }) {
 		return stay // it has not restarted since failover was turned on, so it may still write
 	}
-	if !begun && g.nowhere() != "" {
+	waits := func(v State) bool { return v.Home() == stay.Machine && awaitsPeer(g.c, v) }
+	if !begun && (slices.ContainsFunc(g.volumes, waits) || g.nowhere() != "") {
 		return stay
 	}
 	return Request{g.heir(s), host.FromCopy}

@@ -73,6 +73,8 @@ func (e *Engine) Handle(event Event) {
 		e.runner.retry(event)
 	case Leaving:
 		e.runner.leaving(event)
+	case KernelAnswered:
+		e.membership.kernelAnswered(event)
 	case ShuttingDown:
 		e.runner.shutDown()
 	case HostScanned:

@@ -3,6 +3,8 @@ package engine
 import (
 	"time"
 
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer/turn"
 )
 
@@ -23,4 +25,32 @@ func (e *Engine) nextAsk() (next time.Time) {
 		}
 	}
 	return next
+}
+
+// KernelAnswered reports that a silent machine runs, although its peer does not answer. It is a hint that only delays a failover.
+type KernelAnswered struct{ Machine crdt.MachineID }
+
+// Event implements [Event].
+func (KernelAnswered) Event() {}
+
+// kernelAnswered wakes nothing: a volume that waits has its own timer, and then sees the latest answer.
+func (e *membership) kernelAnswered(a KernelAnswered) {
+	if m := e.turn.Members.Get(a.Machine, e.turn.Now); !m.Alive {
+		m.Answered = e.turn.Now
+	}
+}
+
+// AwaitsPeer reports whether a machine is silent, and the home of a volume whose failover a [KernelAnswered] would delay.
+func (q Queries) AwaitsPeer(name string) bool {
+	home := q.e.membership.member(name)
+	if home.Alive {
+		return false
+	}
+
+	for t := range q.e.table.placed[name] { // the order has no effect
+		if o := t.snap(); o != nil && volume.MayAwaitPeer(o, home, q.e.turn.Now) {
+			return true
+		}
+	}
+	return false
 }

@@ -14,6 +14,7 @@ type Member struct {
 	Connected bool
 	Since     time.Time // time of the last change of Alive
 	Heard     time.Time // time of the last message, or of the last fresh entry that another peer passed on
+	Answered  time.Time // when its kernel has last answered; zero while it is alive
 }
 
 // Members holds the liveness of every machine, as seen from here.
@@ -43,7 +44,7 @@ func (m *Members) SetAlive(id crdt.MachineID, alive bool, now time.Time) bool {
 	if r.Alive == alive {
 		return false
 	}
-	r.Alive, r.Since = alive, now
+	r.Alive, r.Since, r.Answered = alive, now, time.Time{}
 	if alive {
 		m.living++
 	} else {

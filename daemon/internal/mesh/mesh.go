@@ -51,11 +51,13 @@ type Mesh struct {
 
 	cfg  Config
 	book addressBook
+	// fellSilent has capacity 1: a member has fallen silent since the last round of knocks.
+	fellSilent chan struct{}
 }
 
 // Build completes a zero Mesh. The parts that a mesh needs also need it, so they may get its methods earlier, but not call them.
 func (g *Mesh) Build(cfg Config) (err error) {
-	g.cfg = cfg
+	g.cfg, g.fellSilent = cfg, make(chan struct{}, 1)
 	log := g.cfg.Logger.With("part", "gossip")
 	redeemer := admission.Redeemer{Core: g.cfg.Core, Key: g.cfg.Home.Key, Log: g.cfg.Logger}
 	table := g.cfg.Home.Peers()

@@ -25,6 +25,9 @@ func (g *Mesh) member(m gossip.Member) {
 		return
 	}
 	g.post(peer.Membership{Machine: m.ID, Alive: m.Alive})
+	if !m.Alive {
+		wake.Signal(g.fellSilent)
+	}
 	g.choosePeers()
 }
 

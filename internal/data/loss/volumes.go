@@ -29,7 +29,7 @@ func (p *prediction) volumes() {
 		for _, v := range outlook.Volumes {
 			seen[v.Key] = true
 			if heir != "" {
-				p.say(Statement{Object: v.Key, Fate: Back, After: after, Heir: heir, CopyTime: p.copyTime(v, heir)})
+				p.say(Statement{Object: v.Key, Fate: Back, After: after, Heir: heir, CopyTime: p.copyTime(v, heir), Why: p.delay(outlook)})
 			} else {
 				p.say(p.waiting(v, why, o.Key))
 			}
@@ -43,6 +43,14 @@ func (p *prediction) volumes() {
 			p.say(about(user, Waits, "its volumes wait"))
 		}
 	}
+}
+
+// delay describes the wait of volumes for a dead peer on a machine that runs, or returns "" if they would not wait.
+func (p *prediction) delay(o volume.Outlook) string {
+	if !slices.ContainsFunc(o.Volumes, func(v volume.State) bool { return volume.LosesWrites(p.after, v) }) {
+		return ""
+	}
+	return fmt.Sprintf("up to %s later if only the peer dies", api.FormatDuration(volume.PeerPatience))
 }
 
 // copyTime returns when the copy that a volume fails over to was current. A synchronous volume may still have an unused periodic one.

@@ -45,7 +45,7 @@ func daemonPartRules() []Rule {
 		{Of: "daemon/internal/mesh", Own: []string{
 			"api", "api/v1", "crdt", "daemon/internal/admission", "daemon/internal/home", "gossip", "gossip/join", "identity",
 			"internal/auth/login", "netstack/clat", "netstack/linux", "oci/imagestore", "peer", "peer/turn", "peer/wire", "server",
-			"upgrade", "volumes",
+			"upgrade", "volumes", "internal/diagnose/inspect", "kinds/volume", "peer/engine",
 		}},
 		{Of: "daemon/internal/placed", Own: []string{
 			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/mask", "internal/logs",

@@ -32,12 +32,12 @@ type Knocker struct {
 	Elsewhere func(crdt.MachineID) bool
 }
 
-// knock dials and pings silent machines, and returns a finding for each that shows a sign of life. A machine that is off stays quiet.
-func (k Knocker) knock(ctx context.Context, silent []peer.MemberInfo) []finding.Finding {
+// Knock dials and pings silent machines, and returns a finding for each that shows a sign of life. A machine that is off stays quiet.
+func (k Knocker) Knock(ctx context.Context, silent []peer.MemberInfo, patience time.Duration) []finding.Finding {
 	if k.Dial == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, knockPatience)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 
 	found := fanout.Map(silent[:min(len(silent), maxKnocks)], fanout.All, func(m peer.MemberInfo) finding.Finding {

@@ -28,7 +28,7 @@ func (n Inspector) Investigate(ctx context.Context, key api.Key) ([]finding.Find
 
 	dead := make(chan []finding.Finding, 1)
 	concerned := slices.DeleteFunc(slices.Clone(silent), func(m peer.MemberInfo) bool { return !slices.Contains(scope.Machines, m.Name) })
-	go func() { dead <- n.Knocker.knock(ctx, concerned) }()
+	go func() { dead <- n.Knocker.Knock(ctx, concerned, knockPatience) }()
 
 	var tunnels []finding.Finding
 	if isMachine {

@@ -43,7 +43,7 @@ func Events() []Event {
 		{"peer-kill", "a peer crashes", unnoticed, Three, solo, endPeer(kill, respawn)},
 		{"peer-kill-db", "the database's peer crashes", readable, Three, db, endPeer(kill, respawn)},
 		{"peer-dead-60s", "a peer is dead for 60 s", unnoticed, Three, solo, endPeer(kill, time.Minute)},
-		{"peer-dead-60s-db", "the database's peer is dead for 60 s", Target{Reads: true}, Three, db, endPeer(kill, time.Minute)},
+		{"peer-dead-60s-db", "the database's peer is dead for 60 s", readable, Three, db, endPeer(kill, time.Minute)},
 		{"power-solo", "a power cut under solo and one of three replicas", Target{Repeated: true}, Three, solo, cutPower(recovery)},
 		{"power-db", "a power cut under the database", Target{NewHome: 45 * time.Second}, Three, db, cutPower(newHome, recovery)},
 		{"reboot-db", "the database's machine reboots at once", Target{Rows: true}, Three, db, reboot(0)},
