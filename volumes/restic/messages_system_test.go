@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -63,7 +64,7 @@ func TestATimeoutKeepsTheCauseOfResticsRetries(t *testing.T) {
 
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
-	_, err := r.runWith(ctx, "", &messages{onRetry: func(int) { cancel(context.DeadlineExceeded) }}, "check")
+	err := r.runWith(ctx, "", &messages{onRetry: func(int) { cancel(context.DeadlineExceeded) }}, io.Discard, "check")
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "the bucket is full") {
 		t.Errorf("got %v", err)
 	}

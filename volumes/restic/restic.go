@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/url"
 	"os"
@@ -90,9 +91,8 @@ func (r Repository) contact(ctx context.Context, command string) error {
 			giveUp(errKeepsFailing)
 		}
 	}}
-	_, err := r.runWith(ctx, "", said, command)
 
-	return err
+	return r.runWith(ctx, "", said, io.Discard, command)
 }
 
 // Snapshots lists the backups, oldest first.
@@ -141,39 +141,28 @@ func (r Repository) Check(ctx context.Context, percent int) error {
 	return err
 }
 
-// ErrNoSpace means that a snapshot does not fit into the file system that it is restored to.
-var ErrNoSpace = errors.New("the backup does not fit")
-
-// Restore writes the directory "data" of a snapshot into a directory, and verifies it. It may return [ErrNoSpace].
-func (r Repository) Restore(ctx context.Context, snapshot, into string) error {
-	_, err := r.run(ctx, "", "restore", "--verify", "--no-lock", "--include=/data", "--target="+into, snapshot)
-	if err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()) { // restic has no exit code for it
-		return fmt.Errorf("%w: %w", ErrNoSpace, err)
-	}
-	if info, missing := os.Lstat(filepath.Join(into, "data")); err == nil && (missing != nil || !info.IsDir()) {
-		return fmt.Errorf("the backup %s has no directory /data", snapshot)
-	}
-	return err
-}
-
 func (r Repository) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
-	return r.runWith(ctx, dir, &messages{dir: dir, began: time.Now()}, args...)
+	var out bytes.Buffer
+	if err := r.runWith(ctx, dir, &messages{dir: dir, began: time.Now()}, &out, args...); err != nil {
+		return nil, err
+	}
+	return out.Bytes(), nil
 }
 
-// runWith runs restic, and returns its standard output. said receives its standard error.
-func (r Repository) runWith(ctx context.Context, dir string, said *messages, args ...string) ([]byte, error) {
+// runWith runs restic. out receives its standard output, and said its standard error.
+func (r Repository) runWith(ctx context.Context, dir string, said *messages, out io.Writer, args ...string) error {
 	if strings.HasPrefix(r.Name, "s3:") && (r.Secret["AWS_ACCESS_KEY_ID"] == "" || r.Secret["AWS_SECRET_ACCESS_KEY"] == "") { // restic would use the machine's
-		return nil, fmt.Errorf("%s lacks AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY; set both with `peer secret set`", r.SecretName)
+		return fmt.Errorf("%s lacks AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY; set both with `peer secret set`", r.SecretName)
 	}
 	if r.Secret[Password] == "" {
-		return nil, fmt.Errorf("%s has no value %s", r.SecretName, Password)
+		return fmt.Errorf("%s has no value %s", r.SecretName, Password)
 	}
 	options, files, err := r.ssh()
 	for _, f := range files {
 		defer f.Close()
 	}
 	if err = cmp.Or(err, os.MkdirAll(r.Cache, 0o700)); err != nil {
-		return nil, err
+		return err
 	}
 	cmd := exec.CommandContext(ctx, "restic", slices.Concat([]string{"--repo=" + r.Name, "--cache-dir=" + r.Cache, "--cleanup-cache"}, options, args)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "RESTIC_PASSWORD="+r.Secret[Password], "PWD="+dir)
@@ -184,19 +173,19 @@ func (r Repository) runWith(ctx context.Context, dir string, said *messages, arg
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGINT) }, 5*time.Second
 	runtime.LockOSThread() // the signal comes when the thread ends
 	defer runtime.UnlockOSThread()
-	cmd.Stderr = said
-	out, err := cmd.Output()
+	cmd.Stdout, cmd.Stderr = out, said
+	err = cmd.Run()
 	said.flush()
 	if errors.Is(err, exec.ErrNotFound) {
-		return nil, errors.New("restic is not installed on this machine; install the package restic")
+		return errors.New("restic is not installed on this machine; install the package restic")
 	}
 	if err != nil {
 		err = r.explain(ctx, err, said, args[0])
 	}
 	if err != nil {
-		return nil, fmt.Errorf("repository %s: %w", r.Name, err)
+		return fmt.Errorf("repository %s: %w", r.Name, err)
 	}
-	return out, nil
+	return nil
 }
 
 // explain returns the failure of a command in restic's own words, or nil if it is none.
