@@ -94,3 +94,12 @@ func TestAPodWithoutVolumesDoesNotWaitForADeadPeer(t *testing.T) {
 		t.Errorf("%d pods run; want one, on another machine", len(hosts))
 	}
 }
+
+func TestASynchronousVolumeDoesNotWaitForADeadPeer(t *testing.T) {
+	s := newSynced(t, 1)
+	s.home.kill()
+	s.runFor(30 * time.Second)
+	if got := s.volume().Home(); got != s.spare.name || !s.writes() || s.violation != nil {
+		t.Errorf("after 30 s, the home is %s; want the pod to write on %s: %v", got, s.spare.name, s.violation)
+	}
+}
