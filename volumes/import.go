@@ -134,7 +134,7 @@ func (n *volumeDir) acceptImport(i importRound, version string) (to *mirror.Targ
 			return api.Errorf(api.AlreadyExists, "it holds other data; if that is not needed, run `peer delete %s`", i.Volume)
 		}
 
-		d.Origin, to = i.Origin, n.target(k.data(), i.Origin+i.Path)
+		d.Origin, d.Blank, to = i.Origin, false, n.target(k.data(), i.Origin+i.Path)
 		if k.sized() {
 			return nil
 		}

@@ -24,6 +24,8 @@ type round struct {
 	Number int64
 	// Used is the space that the data takes, in bytes.
 	Used int64
+	// Blank is that of the data; see [record.Data].
+	Blank bool `json:",omitempty"`
 	// Pair makes the call a request about a synchronous volume, and no round.
 	Pair *pair.Request `json:",omitempty"`
 	// untrusted means that the sender is a member, so Number and Used may be lies. The receiver sets it.
@@ -77,7 +79,7 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 }
 
 func (s *Store) send(ctx context.Context, n *volumeDir, d *record.Data, round round) error {
-	round.Used = n.disk(d).usage()
+	round.Used, round.Blank = n.disk(d).usage(), d.Blank
 	defer n.progress.Store(nil)
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
@@ -122,6 +124,7 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 			return errors.New("the copy was put to another use meanwhile")
 		}
 		r.Complete(r.Named(d.Name), v, round.Number, round.Purpose, began)
+		r.Named(d.Name).Blank = round.Blank
 		if journal == "" {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"iter"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -105,7 +106,8 @@ func (s *Store) Tidy(ctx context.Context, passed time.Duration) (err error) {
 		n := s.name(key)
 		select {
 		case n.receiving <- struct{}{}:
-			err = errors.Join(err, n.tidy(passed, s.Known(ctx, key)))
+			known := s.Known(ctx, key)
+			err = errors.Join(err, n.tidy(passed, known), n.measureAside(known))
 			n.receiving.release()
 		default:
 		}
@@ -217,17 +219,52 @@ func (s *Store) List(ctx context.Context) (list []Item) {
 				_ = k.mount() // it is listed anyway
 				n.mu.Unlock()
 			}
-			item := Item{Key: key, Data: *d, Dir: k.data()}
+			item := n.item(key, d, known)
 			if !s.isFrozen(key, d) {
 				item.Used = k.usage()
 			}
-			if item.Role = known.role(d); item.Role == record.Home && known.Live != nil {
+			if item.Role == record.Home && known.Live != nil {
 				item.Size, item.Progress = known.Live.Size, *cmp.Or(n.progress.Load(), &Progress{})
 			}
 			list = append(list, item)
 		}
 	}
 	return list
+}
+
+// item describes data as its record has it, without its usage.
+func (n *volumeDir) item(key api.Key, d *record.Data, known Known) Item {
+	item := Item{Key: key, Data: *d, Dir: n.disk(d).data()}
+	item.Role = known.role(d)
+	if item.Role == record.Copy && d.Blank && !n.disk(d).hasFiles() {
+		item.Role = record.Empty
+	}
+	if item.Role == record.Aside && d.Time.IsZero() {
+		item.Time = d.Written
+	}
+	return item
+}
+
+// Stored returns all data of the store in a directory whose peer does not run. It mounts nothing, and measures no usage.
+func Stored(dir string) (list []Item) {
+	s := &Store{Dir: dir}
+	for _, key := range s.keys() {
+		n := s.name(key)
+		r, err := n.read()
+		if err != nil { // its directories may hold anything
+			list = append(list, Item{Key: key, Data: record.Data{Role: record.Aside}, Dir: n.dir})
+		}
+		for _, d := range r.Data {
+			list = append(list, n.item(key, d, Known{}))
+		}
+	}
+	return list
+}
+
+// hasFiles reports whether some data is known to have a file.
+func (k disk) hasFiles() bool {
+	files, _ := os.ReadDir(k.data()) // it may not be mounted
+	return len(files) > 0
 }
 
 // isFrozen reports whether a look at the file system of some data may block until the voters have dropped its copy.

@@ -38,7 +38,23 @@ func (s Style) Volumes(list []*apiv1.VolumeData) string {
 	if dirs != "" {
 		dirs = "\n" + dirs
 	}
-	return s.Table(rows) + dirs
+	return s.Table(rows) + dirs + setAside(list)
+}
+
+// setAside says how much data was set aside and how to discard it, or returns "".
+func setAside(list []*apiv1.VolumeData) string {
+	var bytes int64
+	var example *apiv1.VolumeData
+	for _, d := range list {
+		if d.GetRole() == "set aside" {
+			bytes, example = bytes+d.GetUsed(), cmp.Or(example, d)
+		}
+	}
+	if example == nil {
+		return ""
+	}
+	return fmt.Sprintf("Data that was set aside takes %s, and stays until you delete it, as with `peer volume discard %s %s/%s`.\n",
+		size(bytes), client.KeyOf(example.GetKey()), example.GetMachine(), example.GetName())
 }
 
 // syncState describes a disk of a synchronous volume, or returns "".

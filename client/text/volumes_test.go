@@ -20,3 +20,17 @@ func TestASynchronousCopyHasAStateInsteadOfAnAge(t *testing.T) {
 		}
 	}
 }
+
+func TestDataThatWasSetAsideIsSummedUp(t *testing.T) {
+	key := &apiv1.Key{Kind: "Volume", Namespace: "default", Name: "db"}
+	got := Style{}.Volumes([]*apiv1.VolumeData{
+		{Key: key, Machine: "m1", Name: "3", Role: "home", Used: 4 << 20},
+		{Key: key, Machine: "m1", Name: "1", Role: "set aside", Used: 1 << 20},
+		{Key: key, Machine: "m2", Name: "1", Role: "set aside", Used: 2 << 20},
+	})
+	for _, want := range []string{"takes 3.0Mi", "`peer volume discard volume/db m1/1`"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("want %q in:\n%s", want, got)
+		}
+	}
+}

@@ -54,7 +54,7 @@ func serves(of lifecycle.Subject) bool {
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
 	list := slices.Concat(replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of))
-	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of))
+	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of), setAside(s, o.Key))
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
 			if key != o.Key {
@@ -137,7 +137,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, f)
 		}
 
-		list = slices.Concat(list, staleCopies(s, v), stalled(s, v))
+		list = slices.Concat(list, staleCopies(s, v), stalled(s, v), setAside(s, key))
 		for _, observed := range s.Observed(key) {
 			if observed.Layer == finding.Harm && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
 				observed.Severity = min(observed.Severity, finding.Warning)
@@ -254,7 +254,8 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 	g, back := groupOf(s.Cluster, pods, of.Object), finding.Advise("Wait, or bring %s back.", home)
 	for _, other := range g.volumes {
 		if why := unfitCopies(s.Cluster, other); why != "" && other.Home() == home {
-			return "it waits, since " + why, finding.Advise("Bring %s back. If it is lost, continue from the copy with `peer volume recover`.", home)
+			return "it waits, since " + why, finding.Advise("Bring %s back. If it is lost, "+
+				"continue with `peer volume recover` from a copy that `peer volume ls` shows, or with `peer volume restore`.", home)
 		}
 		if other.Home() == home && g.heir(other) == "" {
 			return fmt.Sprintf("it does not fail over, since no reachable machine has a copy of %s to fail over to", other.Key),

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"fmt"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -13,6 +14,22 @@ const (
 	AlmostFull = "VolumeAlmostFull"
 	Contents   = "VolumeContents"
 )
+
+// dataSetAside is the code of the data that a machine keeps until a person discards it.
+const dataSetAside = "DataSetAside"
+
+// setAside reports the data of a volume that was set aside, on any machine.
+func setAside(s *lifecycle.Scene, key api.Key) (list []finding.Finding) {
+	for _, f := range s.Observed(key) {
+		if f.Code == dataSetAside {
+			list = append(list, finding.Finding{
+				Object: key, Code: dataSetAside, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
+				Sentence: fmt.Sprintf("%s: %s; that data is %s old", key, f.Sentence, s.Ago(f.Since)),
+			})
+		}
+	}
+	return list
+}
 
 // observedAtHome returns a fresh finding of a volume's home.
 func observedAtHome(s *lifecycle.Scene, o *lifecycle.Object, code string) (finding.Finding, bool) {

@@ -25,6 +25,8 @@ const (
 	Snapshot Role = "snapshot"
 	// Replica is the other disk of a synchronous volume. It may be behind.
 	Replica Role = "sync copy"
+	// Empty is how people see a Copy that is blank. No record has this role.
+	Empty Role = "empty"
 )
 
 // Record describes a machine's data of all volumes that have had one name. The zero value has none.
@@ -54,11 +56,15 @@ type Data struct {
 	Closed bool
 	// Unwanted is for how long the data has been useless. It counts running time, since dates can be wrong.
 	Unwanted time.Duration
-	// Tag identifies a snapshot, and Bytes is the size of its files. Other data has neither.
+	// Tag identifies a snapshot. Bytes is the size of its files, or of those of data that has Written.
 	Tag   string `json:",omitempty"`
 	Bytes int64  `json:",omitempty"`
 	// Origin identifies the import that has filled a home, and may fill it again.
 	Origin string `json:",omitempty"`
+	// Blank means that the data is that of a new volume, before any pod or import.
+	Blank bool `json:",omitempty"`
+	// Written is when a file of data that was set aside has last changed. It is zero until the files have been looked at.
+	Written time.Time `json:",omitzero"`
 }
 
 // Add adds empty data.
@@ -104,7 +110,7 @@ func (r *Record) Learn(volume string, c host.Claim) host.Claim {
 		switch isPaired := d.Role == Replica || (replaced && d.Claim.Sync); {
 		case d.Volume != volume:
 		case isPaired && d.Claim.Term == c.Term:
-			d.Role = Replica
+			d.Role, d.Blank = Replica, false
 		case isPaired || replaced || forked:
 			d.Role = Aside
 		}
@@ -120,6 +126,7 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 		d = r.Source(v.ID, h.From)
 		if h.From == host.FromEmpty {
 			d = r.Add(v.ID, Partial)
+			d.Blank = c.Machine == ""
 		}
 		if err := usable(d, h); err != nil {
 			return c, err
@@ -136,7 +143,7 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 	if d.Role != Home {
 		d.Round, d.Time, d.Tag, d.Bytes = 0, time.Time{}, "", 0
 	}
-	d.Volume, d.Role, d.Claim, d.Closed = v.ID, Home, c, false
+	d.Volume, d.Role, d.Claim, d.Closed, d.Written = v.ID, Home, c, false, time.Time{}
 	return r.Learn(v.ID, c), nil
 }
 
@@ -225,7 +232,7 @@ func (r *Record) Held(version string) (*Data, error) {
 func (r *Record) Use(podID, version string) (*Data, error) {
 	d, err := r.Held(version)
 	if err == nil && !slices.Contains(d.Users, podID) {
-		d.Users, d.Round = append(d.Users, podID), 0
+		d.Users, d.Round, d.Blank = append(d.Users, podID), 0, false
 	}
 	return d, err
 }

@@ -68,6 +68,8 @@ func (f Forecast) Survives() bool {
 type Facts struct {
 	// Copies has the times of each volume's copies, by machine.
 	Copies map[api.Key]map[string]time.Time
+	// Empty has the machines whose copy is from before the volume had any files. It is not offered for a recovery.
+	Empty map[api.Key][]string
 	// Images has the machines that hold an image, by its digest and by its name.
 	Images map[string][]string
 	// Secrets has the machines that hold all values of a secret.

@@ -109,13 +109,14 @@ func (p *prediction) waiting(v volume.State, why string, first api.Key) Statemen
 		s.Heir = partner
 		return s
 	}
+	isEmpty := func(machine string) bool { return slices.Contains(p.facts.Empty[v.Key], machine) }
 	for _, machine := range p.remaining {
-		if at := p.facts.Copies[v.Key][machine]; at.After(s.CopyTime) {
+		if at := p.facts.Copies[v.Key][machine]; at.After(s.CopyTime) && !isEmpty(machine) {
 			s.Heir, s.CopyTime = machine, at
 		}
 	}
 
-	copied := slices.DeleteFunc(volume.Copies(v), p.isLost)
+	copied := slices.DeleteFunc(volume.Copies(v), func(machine string) bool { return p.isLost(machine) || isEmpty(machine) })
 	switch backup := v.Status.Time("status.backup.time"); {
 	case s.Heir != "" || p.facts.Copies == nil:
 	case len(copied) > 0:

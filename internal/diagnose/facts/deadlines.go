@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/volumes"
 )
 
-// Deadlines looks at the copies that this machine sends, and at the tokens that log in here.
+// Deadlines looks at the copies that this machine sends, at the data that it has set aside, and at the tokens that log in here.
 type Deadlines struct {
 	Core    *peer.Driver
 	Volumes *volumes.Store
@@ -26,12 +26,27 @@ func (d *Deadlines) check() observe.Check {
 	return observe.NewCheck("copies and tokens", 30*time.Second, func(ctx context.Context) ([]finding.Finding, error) {
 		var copies []deadlines.Copy
 		var users *identity.Users
+		var self string
 		now := time.Now()
-		if err := d.Core.Query(ctx, func(c *peer.Core) { copies, users = d.copies(c, now), c.Trust().Users() }); err != nil {
+		err := d.Core.Query(ctx, func(c *peer.Core) { copies, users, self = d.copies(c, now), c.Trust().Users(), c.Self().Name })
+		if err != nil {
 			return nil, err
 		}
-		return append(deadlines.CopyRules.Judge(copies...), deadlines.TokenRules.Judge(d.tokens(users, now)...)...), nil
+
+		return slices.Concat(
+			deadlines.CopyRules.Judge(copies...),
+			deadlines.AsideRules.Judge(d.aside(ctx, self)...),
+			deadlines.TokenRules.Judge(d.tokens(users, now)...),
+		), nil
 	})
+}
+
+// aside returns the data that was set aside on this machine.
+func (d *Deadlines) aside(ctx context.Context, self string) (list []deadlines.Aside) {
+	for _, i := range volumes.SetAside(ctx, d.Volumes) {
+		list = append(list, deadlines.Aside{Volume: i.Key, Name: self + "/" + i.Name, Bytes: i.Used, Current: i.Time})
+	}
+	return list
 }
 
 // copies returns the periodic copies of this machine's volumes.

@@ -83,7 +83,7 @@ func (p Planner) Plan(ctx context.Context, req *apiv1.PlanLossRequest) (*apiv1.P
 
 // askForFacts asks all machines for their copies, their images, and the values of some secrets. It adds those that don't answer to a view.
 func (p Planner) askForFacts(ctx context.Context, secrets map[api.Key][]string, v *apiv1.View) (loss.Facts, error) {
-	facts := loss.Facts{Copies: map[api.Key]map[string]time.Time{}, Images: map[string][]string{}, Secrets: p.confirmHolders(ctx, secrets)}
+	facts := loss.Facts{Images: map[string][]string{}, Secrets: p.confirmHolders(ctx, secrets)}
 	if err := p.Refresh(ctx); err != nil {
 		return facts, wire.Error(err)
 	}
@@ -101,19 +101,32 @@ func (p Planner) askForFacts(ctx context.Context, secrets map[api.Key][]string, 
 	}
 
 	data, err := p.Volumes(ctx, &apiv1.VolumesRequest{}) // last, since copies age
-	for _, d := range data.GetData() {
-		if key := wire.KeyOf(d.GetKey()); d.GetRole() == string(record.Copy) {
-			if facts.Copies[key] == nil {
-				facts.Copies[key] = map[string]time.Time{}
-			}
-			facts.Copies[key][d.GetMachine()] = time.UnixMilli(d.GetTimeMs())
-		}
-	}
+	facts.Copies, facts.Empty = copiesOf(data.GetData())
 
 	all := slices.Concat(v.GetUnreachable(), images.GetView().GetUnreachable(), data.GetView().GetUnreachable())
 	slices.Sort(all)
 	v.Unreachable = slices.Compact(all)
 	return facts, err
+}
+
+// copiesOf returns the fields Copies and Empty of [loss.Facts].
+func copiesOf(data []*apiv1.VolumeData) (times map[api.Key]map[string]time.Time, empty map[api.Key][]string) {
+	times, empty = map[api.Key]map[string]time.Time{}, map[api.Key][]string{}
+	for _, d := range data {
+		key, role := wire.KeyOf(d.GetKey()), record.Role(d.GetRole())
+		if role != record.Copy && role != record.Empty {
+			continue
+		}
+
+		if times[key] == nil {
+			times[key] = map[string]time.Time{}
+		}
+		times[key][d.GetMachine()] = time.UnixMilli(d.GetTimeMs())
+		if role == record.Empty {
+			empty[key] = append(empty[key], d.GetMachine())
+		}
+	}
+	return times, empty
 }
 
 // secretsAtOnce is how many secrets are checked at once. Each check asks all machines of its secret at once.

@@ -1,2 +1,2 @@
-// Package deadlines has the rules about things that must be renewed in time: the copies of volumes, and tokens.
+// Package deadlines has the rules about things that age: the copies of volumes, data that was set aside, and tokens.
 package deadlines

@@ -30,3 +30,13 @@ type Token struct {
 	// Used is its last login here. It may be an hour too early.
 	Created, Used, Expires time.Time
 }
+
+// Aside is data of a volume that was set aside on this machine.
+type Aside struct {
+	Volume api.Key
+	// Name is the data's name for commands, such as m2/1.
+	Name  string
+	Bytes int64
+	// Current is when the data was last current.
+	Current time.Time
+}

@@ -4,6 +4,11 @@ package deadlines
 
 import "starling.dev/starling/internal/diagnose/rules"
 
+// AsideRules holds the rules over [Aside].
+var AsideRules = rules.Set[Aside]{
+	dataSetAside,
+}
+
 // CopyRules holds the rules over [Copy].
 var CopyRules = rules.Set[Copy]{
 	copyStale,

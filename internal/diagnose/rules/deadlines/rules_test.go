@@ -7,6 +7,7 @@ import (
 )
 
 func TestRules(t *testing.T) {
+	rulestest.Run(t, AsideRules)
 	rulestest.Run(t, CopyRules)
 	rulestest.Run(t, TokenRules)
 }
