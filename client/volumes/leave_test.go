@@ -6,9 +6,30 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 )
 
-func TestCopyWithoutAHomeIsLeftBehind(t *testing.T) {
-	all := []*apiv1.VolumeData{{Machine: "m1", Role: "copy"}, {Machine: "m2", Role: "home"}}
-	if with, without := onlyOn("m1", all), onlyOn("m1", all[:1]); len(with) != 0 || len(without) != 1 {
-		t.Error(with, without)
+func TestDataThatMayExistNowhereElseIsLeftBehind(t *testing.T) {
+	home := &apiv1.VolumeData{Machine: "m2", Role: "home"}
+	for name, tt := range map[string]struct {
+		role, sync string
+		other      *apiv1.VolumeData
+		holdCode   string
+		want       int
+	}{
+		"the only data":                       {role: "home", want: 1},
+		"a home that is newer than its copy":  {role: "home", other: &apiv1.VolumeData{Machine: "m2", Role: "copy"}, want: 1},
+		"a home whose copy is catching up":    {role: "home", sync: "catching up", want: 1},
+		"a home in sync":                      {role: "home", sync: "in sync"},
+		"a copy":                              {role: "copy", other: home},
+		"a copy without a home":               {role: "copy", want: 1},
+		"a copy whose home has lost its data": {role: "copy", other: home, holdCode: "VolumeLost", want: 1},
+		"a synchronous copy":                  {role: syncCopy, other: home},
+		"the copy of an unproven home":        {role: syncCopy, other: home, holdCode: "VolumeUnproven", want: 1},
+		"data that was set aside":             {role: "set aside", other: home, want: 1},
+		"an empty copy":                       {role: "empty"},
+	} {
+		all := []*apiv1.VolumeData{{Machine: "m1", Role: tt.role, Sync: tt.sync}, tt.other}
+		states := []*apiv1.ObjectState{{Steps: []*apiv1.StepStatus{{Step: "hold", Code: tt.holdCode}}}}
+		if got := onlyOn("m1", all, unheld(states)); len(got) != tt.want {
+			t.Errorf("%s: got %v, want %d items", name, got, tt.want)
+		}
 	}
 }

@@ -57,7 +57,7 @@ func TestARecoverySaysWhatADiskOfAPairMayLack(t *testing.T) {
 
 func TestASyncCopyWithoutItsHomeMayBeTheLastData(t *testing.T) {
 	all := []*apiv1.VolumeData{{Machine: "m2", Role: syncCopy}, {Machine: "m1", Role: "home"}}
-	if with, without := onlyOn("m2", all), onlyOn("m2", all[:1]); len(with) != 0 || len(without) != 1 {
+	if with, without := onlyOn("m2", all, nil), onlyOn("m2", all[:1], nil); len(with) != 0 || len(without) != 1 {
 		t.Errorf("left behind with a home: %v; without: %v", with, without)
 	}
 }

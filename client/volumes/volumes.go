@@ -254,9 +254,11 @@ func (v Volume) Recover(ctx context.Context, data string) error {
 // syncCopy is the role of the other disk of a synchronous volume.
 const syncCopy = "sync copy"
 
-// riskOf describes the writes that a disk of a synchronous volume may lack. It returns "" for other data.
+// riskOf describes what empty data, or a disk of a synchronous volume, may lack. It returns "" for other data.
 func riskOf(s volume.State, d *apiv1.VolumeData) string {
 	switch {
+	case d.GetRole() == "empty":
+		return "is from before the volume had any files"
 	case d.GetRole() == "home" && s.Claim.Sync:
 		return "lacks acknowledged writes if its copy has gone on without it; the pods restart, and a new copy is made"
 	case d.GetRole() != syncCopy:
@@ -288,32 +290,4 @@ func (v Volume) Discard(ctx context.Context, data string) error {
 		v.Print(fmt.Sprintf("%s of %s deleted\n", data, client.KeyOf(v.Key)))
 	}
 	return err
-}
-
-// LeftBehind returns the data on a machine that no drain moves, and that may exist nowhere else.
-func LeftBehind(ctx context.Context, peer *client.Client, machine string) ([]*apiv1.VolumeData, error) {
-	got, err := peer.Volumes(ctx, &apiv1.VolumesRequest{})
-	return onlyOn(machine, got.GetData()), err
-}
-
-// HomesOn returns the volumes whose home is a machine, even if that can't be reached.
-func HomesOn(ctx context.Context, peer *client.Client, machine string) (keys []api.Key, err error) {
-	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: volume.Key("", "").Kind})
-	for _, o := range got.GetObjects() {
-		if key := client.KeyOf(o.GetKey()); volume.Read(key, "", o.GetFields(), o.GetStatus()).Home() == machine {
-			keys = append(keys, key)
-		}
-	}
-	return keys, err
-}
-
-func onlyOn(machine string, all []*apiv1.VolumeData) []*apiv1.VolumeData {
-	return slices.DeleteFunc(slices.Clone(all), func(d *apiv1.VolumeData) bool {
-		home := func(o *apiv1.VolumeData) bool {
-			return o.GetRole() == "home" && client.KeyOf(o.GetKey()) == client.KeyOf(d.GetKey())
-		}
-		last := (d.GetRole() == "copy" || d.GetRole() == syncCopy) && !slices.ContainsFunc(all, home)
-		stays := slices.Contains([]string{"set aside", "deleted", "snapshot"}, d.GetRole())
-		return d.GetMachine() != machine || !(stays || last)
-	})
 }

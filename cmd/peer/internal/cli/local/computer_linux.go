@@ -24,7 +24,7 @@ type linuxMachine struct{}
 
 func (linuxMachine) AddCommands(c *command.Parts, root *cobra.Command) {
 	command.AddGroup(root, "Local", command.Here(upCommand(c.Build)), command.Here(joinCommand(c.Build)),
-		command.Here(installCommand()), command.Here(leaveCommand(c.Build)))
+		command.Here(installCommand()), command.Here(leaveCommand(c)))
 	command.AddGroup(root, "Test", labs.LabCommand(), labs.SimCommand(c))
 	root.AddCommand(
 		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), labs.DemoImageCommand(),

@@ -22,14 +22,15 @@ const leaveHelp = `Leave moves this machine's pods, volumes and loaded images to
 and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
 A member can't move anything, so run "peer machine drain NAME" on a manager first.
 With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
-log, containers, networks and volumes.
+log, containers, networks and volumes. It first names each volume of which this machine may have the only or the newest
+data, and on a terminal it asks. Without a terminal it goes on, unless a drain has left such data: then add --yes.
 
 It gives up after one to two minutes without progress. The program stays, and so do the firewall rules that you added.`
 
 // leaveCommand removes this machine from its cluster.
-func leaveCommand(build command.Build) *cobra.Command {
-	f := &daemonFlags{build: build}
-	var purge, now bool
+func leaveCommand(parts *command.Parts) *cobra.Command {
+	f := &daemonFlags{build: parts.Build}
+	var purges, now, agreed bool
 	c := &cobra.Command{
 		Use:   "leave",
 		Short: "Leave the cluster",
@@ -40,41 +41,58 @@ func leaveCommand(build command.Build) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			var p *purge // nil without --purge
+			if purges {
+				p = &purge{term: parts.Term, agreed: agreed}
+			}
+
 			daemon.EndStuckPeer(c.Context(), cfg)
 			if daemon.CheckClone(cfg) != nil {
 				fmt.Fprintln(c.ErrOrStderr(), "This computer is a clone. The original stays in the cluster; don't remove that machine.")
-			} else if err := leave(c, cfg, now, purge); err != nil {
+			} else if err := leave(c, cfg, now, p); err != nil {
 				return err
 			}
-			if err := systemd.Uninstall(c.Context(), cfg.Data); err != nil {
-				return err
+			if p == nil {
+				return systemd.Uninstall(c.Context(), cfg.Data)
 			}
-			if !purge {
-				return nil
-			}
-			if err := daemon.Stop(c.Context(), cfg); err != nil {
-				return err
-			}
-			if err := daemon.Purge(c.Context(), cfg); err != nil {
-				return err
-			}
-			fmt.Fprintln(c.OutOrStdout(), "The peer's data on this machine is removed.")
-			fmt.Fprintln(c.ErrOrStderr(), "If you opened the firewall for the peer, as `peer doctor --fix` does, those rules remain.")
-			if saved := firewall.Saved("/"); saved != "" {
-				fmt.Fprintf(c.ErrOrStderr(), "warning: %s has the peer's tables, which would block forwarding and ports after the next boot; "+
-					"delete the tables whose names begin with starling from that file\n", saved)
-			}
-			return nil
+			return p.erase(c, cfg)
 		},
 	}
 	f.add(c)
-	c.Flags().BoolVar(&purge, "purge", false, "remove all data of the peer on this machine")
+	c.Flags().BoolVarP(&agreed, "yes", "y", false, "with --purge: don't ask before erasing the only data of a volume")
+	c.Flags().BoolVar(&purges, "purge", false, "remove all data of the peer on this machine")
 	c.Flags().BoolVar(&now, "now", false, "don't wait until this machine's pods have moved, and abandon their volumes")
 	return c
 }
 
-// leave asks the running peer to leave the cluster. If no peer runs, it does nothing but print a hint.
-func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
+// erase removes the service, and the peer's data.
+func (p *purge) erase(c *cobra.Command, cfg daemon.Config) error {
+	if !p.confirmed {
+		if err := p.confirm(c.Context(), storedData(cfg.Data), "nothing was erased"); err != nil {
+			return err
+		}
+	}
+	if err := systemd.Uninstall(c.Context(), cfg.Data); err != nil {
+		return err
+	}
+	if err := daemon.Stop(c.Context(), cfg); err != nil {
+		return err
+	}
+	if err := daemon.Purge(c.Context(), cfg); err != nil {
+		return err
+	}
+
+	fmt.Fprintln(c.OutOrStdout(), "The peer's data on this machine is removed.")
+	fmt.Fprintln(c.ErrOrStderr(), "If you opened the firewall for the peer, as `peer doctor --fix` does, those rules remain.")
+	if saved := firewall.Saved("/"); saved != "" {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: %s has the peer's tables, which would block forwarding and ports after the next boot; "+
+			"delete the tables whose names begin with starling from that file\n", saved)
+	}
+	return nil
+}
+
+// leave asks the running peer to leave the cluster. If no peer runs, it does nothing but print a hint. p may be nil.
+func leave(c *cobra.Command, cfg daemon.Config, now bool, p *purge) error {
 	peer := client.New(cfg.Socket)
 	defer peer.Close()
 	got, err := peer.Machines(c.Context(), &apiv1.MachinesRequest{})
@@ -92,25 +110,16 @@ func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
 		return err
 	}
 	if !now && len(got.GetMachines()) > 1 {
-		if err := drainSelf(c, peer, got.Self()); err != nil {
-			return err
+		err = vacate(c, peer, got, p)
+	} else if p != nil {
+		left, unknown := leftBehind(c.Context(), peer, got)
+		if unknown != nil { // a damaged peer must still be able to leave
+			left = storedData(cfg.Data)
 		}
-		if err := deploy.PassImages(c.Context(), peer); err != nil {
-			return fmt.Errorf("this machine is drained but has not left: %w; add --now to abandon its images", err)
-		}
-		left, err := volumes.LeftBehind(c.Context(), peer, got.Self().GetName())
-		if err != nil {
-			return err
-		}
-		if got.Self().IsMember() {
-			left = withoutSpareCopies(c.Context(), peer, got.GetMachines(), left)
-		}
-		for _, d := range left {
-			fmt.Fprintf(c.ErrOrStderr(), "%s/%s of %s (%s) stays behind in %s\n", d.GetMachine(), d.GetName(), client.KeyOf(d.GetKey()), d.GetRole(), d.GetDir())
-		}
-		if purge && len(left) > 0 {
-			return errors.New("this machine is drained but has not left, because --purge would erase that data; save what you need, and add --now")
-		}
+		err = p.confirm(c.Context(), left, "this machine has not left, and nothing was erased")
+	}
+	if err != nil {
+		return err
 	}
 	if got, err = peer.Machines(c.Context(), &apiv1.MachinesRequest{}); err != nil { // the connections after the drain
 		return err
@@ -120,7 +129,7 @@ func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
 	}
 
 	said := "This machine has left the cluster."
-	if !purge {
+	if p == nil {
 		said += " If the peer runs in the foreground, you can stop it now."
 	}
 	fmt.Fprintln(c.OutOrStdout(), said)
@@ -128,6 +137,41 @@ func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
 		fmt.Fprintf(c.ErrOrStderr(), "No manager was connected. If a manager still lists %s, run `peer machine remove %[1]s` there.\n", name)
 	}
 	return nil
+}
+
+// vacate moves this machine's pods, volumes and images to others, and names the data that stays. p may be nil.
+func vacate(c *cobra.Command, peer *client.Client, machines *apiv1.MachinesResponse, p *purge) error {
+	if err := drainSelf(c, peer, machines.Self()); err != nil {
+		return err
+	}
+	if err := deploy.PassImages(c.Context(), peer); err != nil {
+		return fmt.Errorf("this machine is drained but has not left: %w; add --now to abandon its images", err)
+	}
+	left, err := leftBehind(c.Context(), peer, machines)
+	if err != nil {
+		return err
+	}
+	if p != nil && (p.hasConsent() || len(left) == 0) {
+		return p.confirm(c.Context(), left, "this machine is drained but has not left, and nothing was erased")
+	}
+
+	for _, d := range left {
+		fmt.Fprintf(c.ErrOrStderr(), "%s/%s of %s (%s) stays behind in %s\n",
+			d.GetMachine(), d.GetName(), client.KeyOf(d.GetKey()), d.GetRole(), d.GetDir())
+	}
+	if p != nil {
+		return errors.New("this machine is drained but has not left, because --purge would erase that data; save what you need, and add --yes")
+	}
+	return nil
+}
+
+// leftBehind returns the data on this machine that may exist nowhere else.
+func leftBehind(ctx context.Context, peer *client.Client, machines *apiv1.MachinesResponse) ([]*apiv1.VolumeData, error) {
+	left, err := volumes.LeftBehind(ctx, peer, machines.Self().GetName())
+	if err == nil && machines.Self().IsMember() {
+		left = withoutSpareCopies(ctx, peer, machines.GetMachines(), left)
+	}
+	return left, err
 }
 
 // reachesManager reports whether this machine is connected to another manager, or there is none. Members don't pass a departure on.
