@@ -122,7 +122,7 @@ func TestDatabasesKeepTheirRows(t *testing.T) {
 }
 
 // A database continues from its copy when its machine is cut off with a dead peer, and when it loses power and
-// all data that was not synced.
+// all data that was not synced. While only the peer is dead, it waits.
 func TestFailover(t *testing.T) {
 	c, _ := withDisks(t, int64(5*bulk()+2048)<<20) // for the volume, and for the data that each failover sets aside
 	c.apply(t, 1, "alice", postgres.spec(fmt.Sprintf("size: %dMi, copies: 1, every: 10s, onLoss: failover, grace: 1s", 2*bulk()+200)))
@@ -132,7 +132,13 @@ func TestFailover(t *testing.T) {
 	name := c.current(t, 1, "deployment/pg").status("slots.0.pod")
 	for _, lose := range []func() error{
 		func() error { return cmp.Or(c.lab.Partition([][]int{{1, 3}, {2}}), c.lab.KillPeer(2)) },
-		func() error { return c.lab.Kill(t.Context(), 2) },
+		func() error {
+			check(t, c.lab.KillPeer(2))
+			until(t, "the volume waits for the peer", func() bool {
+				return strings.Contains(c.ask(t, 1, "", "why", "volume/pg-0-data").String(), "the kernel of m2 still answers")
+			})
+			return c.lab.Kill(t.Context(), 2)
+		},
 	} {
 		c.moveTo(t, "pg-0-data", "m2")
 		lost, copied := pg.missing(t), pg.acked.Load()

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/loss"
+	"starling.dev/starling/internal/diagnose/rules/deadlines"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -37,5 +38,15 @@ func TestLossPlanNamesTheWaitForADeadPeer(t *testing.T) {
 	got := newScenario(t, 3, failing+appWith(mounting)).withoutHome(loss.Facts{})
 	if got.Fate != loss.Back || got.Why != "up to 5m later if only the peer dies" {
 		t.Errorf("got %+v, want it back, with the wait", got)
+	}
+}
+
+func TestWhyNamesDataThatWasSetAsideOnAnotherMachine(t *testing.T) {
+	s := newScenario(t, 3, waiting+appWith(mounting))
+	at, v := s.other(s.hosts()[0]), volumeOn(s.machines[0])
+	aside := deadlines.AsideRules.Judge(deadlines.Aside{Volume: v.Key, Name: "m9/1", Bytes: 3 << 30, Current: at.clock().Add(-2 * time.Hour)})
+	aside[0].Machine = at.name
+	for _, key := range []string{"volume/data", "deployment/app"} {
+		says(t, s.why(at, key, aside...), "m9/1 was set aside", "3.0Gi", "is 2h", "peer volume discard volume/data m9/1")
 	}
 }

@@ -137,7 +137,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, f)
 		}
 
-		list = slices.Concat(list, staleCopies(s, v), stalled(s, v), setAside(s, key))
+		list = slices.Concat(list, staleCopies(s, v), stalled(s, v))
 		for _, observed := range s.Observed(key) {
 			if observed.Layer == finding.Harm && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
 				observed.Severity = min(observed.Severity, finding.Warning)
@@ -147,6 +147,9 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 		list = append(list, contentsIfFull(s, v)...)
 		if s.Now.Sub(v.Object.Results[StepHold].Finished) < Kept {
 			list = append(list, replaced(v.Object)...)
+		}
+		if s.Asked {
+			list = append(list, setAside(s, key)...)
 		}
 	}
 	return list
@@ -266,7 +269,7 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		if other.Home() == home && awaitsPeer(s.Cluster, other) {
 			left := other.patienceEnd(s.Cluster.Member(home)).Sub(s.Now).Round(time.Second)
 			return fmt.Sprintf("the kernel of %s still answers and a failover would lose writes, so it waits up to %s more for that peer",
-					home, api.FormatDuration(left)),
+					home, left),
 				finding.Advise("Start the peer of %s. To give up the writes since the last copy now, use `peer volume recover`.", home)
 		}
 	}

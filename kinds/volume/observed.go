@@ -21,12 +21,13 @@ const dataSetAside = "DataSetAside"
 // setAside reports the data of a volume that was set aside, on any machine.
 func setAside(s *lifecycle.Scene, key api.Key) (list []finding.Finding) {
 	for _, f := range s.Observed(key) {
-		if f.Code == dataSetAside {
-			list = append(list, finding.Finding{
-				Object: key, Code: dataSetAside, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
-				Sentence: fmt.Sprintf("%s: %s; that data is %s old", key, f.Sentence, s.Ago(f.Since)),
-			})
+		if f.Code != dataSetAside {
+			continue
 		}
+		list = append(list, finding.Finding{
+			Object: key, Code: dataSetAside, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
+			Sentence: fmt.Sprintf("%s; that data is %s old", f.Sentence, s.Ago(f.Since)),
+		})
 	}
 	return list
 }
