@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/sim/specs"
 )
 
@@ -167,4 +169,25 @@ func TestPodsThatHaveCompletedRunTheNextRevisionOnce(t *testing.T) {
 	s.exitAll(0)
 	s.wantRange(0, 2, patchOf(appKey, "spec.containers.app.args", api.List("2")))
 	s.wantRevisions("2 2")
+}
+
+// For a moment after a silence, the pods of a machine don't count as ready. They may well serve.
+func TestPodsThatReturnFromASilenceChangeOneAtATime(t *testing.T) {
+	s := allOnFirst(t, appWith("replicas: 3, surge: 0, unavailable: 1, onLoss: wait, "+plain))
+	s.write(s.machines[0], imageEdit("localhost/hello:2"))
+
+	s.net.block(map[int]bool{0: true}, false)
+	s.runFor(10 * time.Second)
+	s.people.write(s.machines[1], "go back", imageEdit(specs.ImageGood)) // that needs no trial
+	s.runFor(time.Second)
+	s.net.heal()
+
+	for end := s.now + time.Minute; s.now < end && s.violation == nil; s.runFor(10 * time.Millisecond) {
+		pods := s.machines[1].core.List("Pod")
+		changing := slices.DeleteFunc(pods, func(p engine.Seen) bool { return !pod.Unconfirmed(p.Object) })
+		if len(changing) > 1 {
+			t.Fatalf("%d pods change at once", len(changing))
+		}
+	}
+	s.wantRevisions("3 3 3")
 }

@@ -125,6 +125,9 @@ const doubt = 20 * time.Second
 // deriveSilence marks a pod of a silent machine as frozen while this machine may be the one that is cut off. The pod may
 // well serve, and all such pods would otherwise restart at once when the partition ends.
 func deriveSilence(p *lifecycle.Object, v lifecycle.Cluster, at string, fields api.Fields) {
+	if hasJustReturned(p) {
+		fields[at+".frozen"] = "true"
+	}
 	name, placed := p.Field("status.machine")
 	if !placed || v.Member(strings.Trim(name, `"`)).Alive {
 		return
@@ -142,6 +145,12 @@ func deriveSilence(p *lifecycle.Object, v lifecycle.Cluster, at string, fields a
 	if frozen {
 		fields[at+".frozen"] = "true"
 	}
+}
+
+// hasJustReturned reports whether a pod was ready before its machine's silence, and waits only for the news that it still is.
+func hasJustReturned(p *lifecycle.Object) bool {
+	ready := p.Results["ready"]
+	return ready.Phase == lifecycle.PhaseStarted && ready.Outputs.Bool("status.ready")
 }
 
 // deriveMachines adds and returns the machines that get one pod each, by slot.

@@ -39,7 +39,8 @@ func deriveMoves(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 			fields[paths[i]+".turn"] = turn // so the step runs again once it is recorded
 		}
 		for name, is := range map[string]bool{ // the order has no effect
-			".inService": m.InService, ".declined": m.Declined, ".blocked": m.Blocked || c.Trouble.Step == "schedule",
+			".inService": m.InService || (displaced && hasJustReturned(c.Object)),
+			".declined": m.Declined, ".blocked": m.Blocked || c.Trouble.Step == "schedule",
 			".stalled": stalled(c, v), ".young": young(c, v),
 		} {
 			if is {
