@@ -12,6 +12,9 @@ import (
 func fitDeployment(t *rapid.T, f api.Fields) {
 	delete(f, "spec.perMachine")
 	fitTogether(t, f, "spec")
+	if len(f.Keys("spec.volumes")) > 0 {
+		delete(f, "spec.shareVolumes")
+	}
 	f["spec.scaling"] = api.Str("autoscaler")
 	for _, path := range []string{"spec.replicas", "lifecycle.percent", "spec.surge", "spec.unavailable"} {
 		f[path] = api.Int(rapid.IntRange(1, 100).Draw(t, path))

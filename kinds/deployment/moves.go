@@ -40,7 +40,7 @@ func deriveMoves(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 		}
 		for name, is := range map[string]bool{ // the order has no effect
 			".inService": m.InService || (displaced && hasJustReturned(c.Object)),
-			".declined": m.Declined, ".blocked": m.Blocked || c.Trouble.Step == "schedule",
+			".declined":  m.Declined, ".blocked": m.Blocked || c.Trouble.Step == "schedule",
 			".stalled": stalled(c, v), ".young": young(c, v),
 		} {
 			if is {

@@ -15,7 +15,7 @@ type slot struct {
 	// proving is true while it is ready with an unproven template, but has not passed all its probes, or has only just started.
 	// It is young then.
 	proving   bool
-	completed bool // it has no ports, and has ended for good with success
+	completed bool // it has no ports, has exited with 0, and is not restarted
 	failing   bool // see keepsFailing; only known beside an additional pod
 	absent    bool // see isAbsent
 	// disqualified is true if it proves nothing although it serves: its revision is rejected, or a first pod is still young.

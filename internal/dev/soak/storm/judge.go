@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/kinds"
 )
 
 // restWithin is how long the cluster may take to come to rest after a round.
@@ -156,7 +157,9 @@ func (j *judge) states(ctx context.Context) error {
 func (j *judge) problems(ctx context.Context) error {
 	return j.eachStatus(ctx, func(status *apiv1.StatusResponse) (wrong []string) {
 		for _, p := range status.GetProblems() {
-			if f := p.GetFinding(); f.GetCode() != "Conflict" || f.GetObject().GetKind() == "Pod" { // people's edits may conflict
+			f := p.GetFinding()
+			table, _ := kinds.Catalog().KindByName(f.GetObject().GetKind())
+			if f.GetCode() != "Conflict" || table.HasContainers { // people's edits may conflict, and they edit no pods
 				wrong = append(wrong, f.GetCode()+": "+f.GetRule())
 			}
 		}
