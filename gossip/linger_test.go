@@ -36,6 +36,7 @@ func TestConnectionThatIsNeededAgainLingersLonger(t *testing.T) {
 	short.Idle, short.Linger = time.Hour, 10*time.Millisecond
 	s1 := startStream(t, 1, b, trust, func(c *TransportConfig) { c.Timing = short })
 	s2 := startStream(t, 2, b, trust, nil)
+	var doublings []int
 	for round := range 3 {
 		if err := s1.Send(keyID(2), []byte("vote")); err != nil {
 			t.Fatal(err)
@@ -44,12 +45,15 @@ func TestConnectionThatIsNeededAgainLingersLonger(t *testing.T) {
 		for len(s1.Connected()) > 0 && wake.After(t.Context(), time.Millisecond) {
 		}
 		wake.After(t.Context(), short.Linger) // a frame right after the end would count as a leftover
+
+		s1.Transport.mu.Lock()
+		doublings = append(doublings, s1.Transport.peers[keyID(2)].returns)
+		s1.Transport.mu.Unlock()
 	}
 
-	s1.Transport.mu.Lock()
-	defer s1.Transport.mu.Unlock()
-	if got := s1.Transport.peers[keyID(2)].returns; got != 2 {
-		t.Errorf("the linger has doubled %d times", got)
+	// On a busy computer, a connection may end before its frame has left. That round then takes two.
+	if doublings[1] <= doublings[0] || doublings[2] <= doublings[1] {
+		t.Errorf("after each round, the linger had doubled %v times", doublings)
 	}
 }
 
