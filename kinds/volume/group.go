@@ -342,8 +342,7 @@ const sparePatience = 5 * time.Minute
 
 // spares returns the machines that can go on keeping copies, best first.
 func (g *group) spares() (list []string) {
-	chosen := slices.Concat(g.volumes[0].copies("status.copies"), g.self.copies("status.copies"))
-	for _, machine := range slices.Concat(oldPartners(g.volumes), unreplacedPartner(g), chosen) {
+	for _, machine := range slices.Concat(oldPartners(g.volumes), g.volumes[0].copies("status.copies"), g.self.copies("status.copies")) {
 		if machine != g.self.Home() && keepsCopy(g, machine) && g.suits(machine) && !slices.Contains(list, machine) {
 			list = append(list, machine)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -62,43 +61,11 @@ func oldPartners(volumes []State) (list []string) {
 	return slices.DeleteFunc(list, func(machine string) bool { return machine == "" })
 }
 
-// keepsCopy reports whether a machine may keep the copy that it has. A synchronous one stays on a drained machine unless it can move,
-// since the volume would otherwise be alone.
+// keepsCopy reports whether a machine may keep the copy that it has. A synchronous one stays during a drain: most drains end with a
+// reboot, and the volume would be unprotected while another machine gets all its blocks.
 func keepsCopy(g *group, machine string) bool {
-	if g.usable(machine, sparePatience) {
-		return true
-	}
 	isSync := slices.ContainsFunc(g.volumes, func(s State) bool { return s.Claim.Sync })
-	return isSync && !g.lasted(g.c.Member(machine), sparePatience) && !canMoveCopy(g, machine)
-}
-
-// canMoveCopy reports whether another machine can get the synchronous copy that one has. While the home is silent or has not
-// confirmed a move, the volume may need that disk.
-func canMoveCopy(g *group, from string) bool {
-	home := g.self.Home()
-	if !g.self.Held() || !g.c.Member(home).Alive || !allMoveCopies(g.c) {
-		return false
-	}
-
-	g.c.Follow(api.Key{Kind: "Pod"})
-	other, _ := g.essential().fit(Wish{Avoid: append(g.full(fullForCopy), home, from)})
-	return other != ""
-}
-
-// allMoveCopies reports whether all peers move synchronous copies in a drain. Otherwise they would disagree on the spares.
-func allMoveCopies(c lifecycle.Cluster) bool {
-	c.Follow(api.Key{Kind: "Machine"})
-	return features.Behind(c, features.Orderly) == ""
-}
-
-// unreplacedPartner returns the machine that still has the synchronous copy, if the one that should replace it has no room.
-func unreplacedPartner(g *group) []string {
-	isFull := func(machine string) bool { return slices.Contains(g.full(fullForCopy), machine) }
-	partner := Partner(g.self)
-	if partner == "" || !slices.ContainsFunc(g.self.copies("status.copies"), isFull) || !allMoveCopies(g.c) {
-		return nil
-	}
-	return []string{partner}
+	return g.usable(machine, sparePatience) || (isSync && !g.lasted(g.c.Member(machine), sparePatience))
 }
 
 func syncSteps() []lifecycle.Step {

@@ -74,8 +74,8 @@ func Fields(at string) []api.Field {
 				"Each write waits for the network and both disks. If the copy is lost, writes pause until a majority of the voters has " +
 				"dropped it, and then only one disk has them until a copy has caught up. After both machines have lost power, the volume " +
 				"waits for both. A change of this field stops the pods of all replicas for a while. After a move or a larger size, " +
-				"the copy has to catch up. A drain moves the copy if another machine fits, and that gets all blocks. " +
-				"A disk that hangs causes a failover only if the peer's own data is on it. A machine keeps at most 256 such volumes and copies."},
+				"the copy has to catch up. A drained machine keeps its copy. A disk that hangs causes a failover only if the peer's " +
+				"own data is on it. A machine keeps at most 256 such volumes and copies."},
 		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
 			Doc: "The time between two updates of the copies. Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
 				"An orderly shutdown sends a last one. It has no effect with sync."},
@@ -120,8 +120,7 @@ func Groups(at string) []api.Group {
 		{Path: at + ".snapshots", Doc: "The snapshots that `peer apply --snapshot` takes for `peer rollback --with-data`. " +
 			"The field snapshot does not turn them on or off."},
 		{Path: at + ".backup", Doc: "Encrypted backups, which restic makes. After each, 2 % of the repository are read back. One that " +
-			"lacks an unreadable file is saved, but counts as failed. A backup does not record holes. A restore makes them in files that are " +
-			"mostly zeros, and if the space is needed, in all files with 1Mi of zeros in a row."},
+			"lacks an unreadable file is saved, but counts as failed. A restore fills the holes of sparse files."},
 		{Path: at + ".backup.keep", Doc: "Which backups are kept beside those of the last 24 hours: " + strings.Join(periods, ", ") + ". By default, all."},
 		{Path: at + ".backup.keep.*", Key: api.KeyName},
 	}
