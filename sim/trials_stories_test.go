@@ -191,3 +191,20 @@ func TestPodsThatReturnFromASilenceChangeOneAtATime(t *testing.T) {
 	}
 	s.wantRevisions("3 3 3")
 }
+
+func TestATrialDoesNotPassToTheOnlyPodWhenItsSpareMachineGoes(t *testing.T) {
+	for name, lose := range map[string]func(scenario, *machine){
+		"silent":  func(_ scenario, m *machine) { m.cutPower() },
+		"drained": func(s scenario, m *machine) { s.write(s.machines[0], drainOf(m)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := allOnFirst(t, appWith(hostPort))
+			s.write(s.machines[0], drainOf(s.machines[2]))
+			s.write(s.machines[0], imageEdit(specs.ImageMissing))
+
+			lose(s, s.machines[1])
+			s.runFor(20 * time.Second)
+			s.wantRevisions("1 2")
+		})
+	}
+}

@@ -80,3 +80,11 @@ func TestACopyIsEmptyUntilItsVolumeWasUsed(t *testing.T) {
 		}
 	}
 }
+
+func TestAVolumeWithADamagedRecordIsListed(t *testing.T) {
+	s, k, _ := holding(t)
+	must(t, os.WriteFile(s.name(k.Live.Key).file(), []byte("{"), 0o600))
+	if got := s.List(t.Context()); len(got) != 1 || got[0].Key != k.Live.Key || got[0].Role != record.Aside {
+		t.Errorf("got %+v, want its directory as data that was set aside", got)
+	}
+}

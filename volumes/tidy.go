@@ -204,7 +204,10 @@ type Item struct {
 func (s *Store) List(ctx context.Context) (list []Item) {
 	for _, key := range s.keys() {
 		n := s.name(key)
-		r, _ := n.read() // the volume's status has the error
+		r, err := n.read()
+		if err != nil { // the volume's status has the error
+			list = append(list, n.unreadable(key))
+		}
 		known := s.Known(ctx, key)
 		if known.Live != nil {
 			r.Learn(known.Live.ID, known.Live.Claim)
@@ -245,14 +248,19 @@ func (n *volumeDir) item(key api.Key, d *record.Data, known Known) Item {
 	return item
 }
 
+// unreadable describes the directory of a volume whose record is damaged. It may hold anything.
+func (n *volumeDir) unreadable(key api.Key) Item {
+	return Item{Key: key, Data: record.Data{Role: record.Aside}, Dir: n.dir}
+}
+
 // Stored returns all data of the store in a directory whose peer does not run. It mounts nothing, and measures no usage.
 func Stored(dir string) (list []Item) {
 	s := &Store{Dir: dir}
 	for _, key := range s.keys() {
 		n := s.name(key)
 		r, err := n.read()
-		if err != nil { // its directories may hold anything
-			list = append(list, Item{Key: key, Data: record.Data{Role: record.Aside}, Dir: n.dir})
+		if err != nil {
+			list = append(list, n.unreadable(key))
 		}
 		for _, d := range r.Data {
 			list = append(list, n.item(key, d, Known{}))

@@ -57,6 +57,18 @@ func isUnique(d *apiv1.VolumeData, all []*apiv1.VolumeData, unheld []api.Key) bo
 	return slices.Contains([]string{"set aside", "deleted", "snapshot"}, d.GetRole())
 }
 
+// HeldOn is like [HomesOn], without the volumes whose data that machine fails to use.
+func HeldOn(ctx context.Context, peer *client.Client, machine string) ([]api.Key, error) {
+	states, err := peer.Status(ctx, &apiv1.StatusRequest{Key: &apiv1.Key{Kind: volume.Key("", "").Kind}})
+	if err != nil {
+		return nil, err
+	}
+
+	failing := unheld(states.GetObjects())
+	homes, err := HomesOn(ctx, peer, machine)
+	return slices.DeleteFunc(homes, func(key api.Key) bool { return slices.Contains(failing, key) }), err
+}
+
 // HomesOn returns the volumes whose home is a machine, even if that can't be reached.
 func HomesOn(ctx context.Context, peer *client.Client, machine string) (keys []api.Key, err error) {
 	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: volume.Key("", "").Kind})

@@ -39,9 +39,10 @@ func guardsData(spec, template api.Fields) bool {
 }
 
 // noSpare is the derived field that says why an additional pod needs a machine of its own. It exists only while there is none.
+// A machine that is silent or drained counts, since it may return.
 const noSpare = "machines.noSpare"
 
-// deriveSpare adds noSpare. The other derived fields must have the number of replicas.
+// deriveSpare adds noSpare. It needs the derived number of replicas.
 func deriveSpare(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, fields api.Fields) {
 	if exclusion(o.Fields, o.Fields) == "" || o.Fields.Bool("spec.perMachine") {
 		return
@@ -59,13 +60,18 @@ func deriveSpare(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 	for _, c := range children {
 		machine := c.Object.Select("status.machine").String("status.machine")
 		why := exclusion(o.Fields, c.Object.Fields)
-		if why != "" && machine != "" && c.Object.Fields.Int("spec.parent.slot") < replicas {
+		isAdditional := c.Object.Fields.Int("spec.parent.slot") >= replicas
+		if isAdditional && !c.Object.Deleted { // its trial must not pass to a replica because a machine has gone
+			return
+		}
+		if why != "" && machine != "" && !isAdditional {
 			reason, taken[machine] = why, true
 		}
 	}
 
 	isSpare := func(m *lifecycle.Object) bool {
-		return !taken[m.Key.Name] && v.Belongs(m.Key.Name) && unfit(v, o, m) == "" && v.Member(m.Key.Name).Alive
+		name := m.Key.Name
+		return !taken[name] && v.Belongs(name) && pod.Suits(m, o.Fields) && pod.Barred(v, o.Key.Namespace, o.Fields, name) == ""
 	}
 	followsVolumes := pod.HasVolumes(o.Fields)
 	if reason != "" && (followsVolumes || !slices.ContainsFunc(v.Objects("Machine"), isSpare)) {
@@ -73,7 +79,7 @@ func deriveSpare(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 	}
 }
 
-// exclusion returns why a pod with one spec can't run on the machine of a pod with another, or "".
+// exclusion returns what keeps a pod with one spec from the machine of a pod with another, or "".
 func exclusion(spec, other api.Fields) string {
 	theirs := pod.HostPorts(other)
 	collides := func(p host.HostPort) bool {
@@ -81,12 +87,12 @@ func exclusion(spec, other api.Fields) string {
 	}
 
 	switch {
-	case inMachineNetwork(spec) && inMachineNetwork(other):
-		return "it would listen in the same machine's network"
-	case slices.ContainsFunc(pod.HostPorts(spec), collides):
-		return "it would need the same host port"
 	case spec.Has("spec.apart") && spec["spec.apart"] == other["spec.apart"]:
-		return "spec.apart leaves it no machine"
+		return "spec.apart"
+	case slices.ContainsFunc(pod.HostPorts(spec), collides):
+		return "a host port"
+	case inMachineNetwork(spec) && inMachineNetwork(other):
+		return "the machine's network"
 	}
 	return ""
 }
@@ -104,7 +110,7 @@ func pace(f api.Fields) string {
 	case percent < 100:
 		return fmt.Sprintf("the rollout stops at %d%%", percent)
 	case f.Has(noSpare) && f.Int("spec.surge") > 0 && !guardsData(f, f):
-		return fmt.Sprintf("%d at a time may be unavailable; the surge gives no additional pod, since %s", b.unavailable, f.String(noSpare))
+		return fmt.Sprintf("%d at a time may be unavailable; with %s, no machine is left for the surge", b.unavailable, f.String(noSpare))
 	case b.surge == 0:
 		return fmt.Sprintf("%d at a time may be unavailable", b.unavailable)
 	}

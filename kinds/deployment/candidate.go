@@ -29,8 +29,10 @@ func (p proofs) without(template string) proofs {
 	return slices.DeleteFunc(slices.Clone(p), func(other string) bool { return other == template })
 }
 
-// proves reports whether a pod has passed the probes of its own template, and has stayed up with it.
-func (s slot) proves() bool { return s.serving && s.running && !s.young && !s.disqualified }
+// proves reports whether a pod has passed the probes of its own template, and has stayed up with it, or has completed.
+func (s slot) proves() bool {
+	return (s.completed || (s.serving && s.running && !s.young)) && !s.disqualified
+}
 
 // candidate is a template on trial. The zero value means that every template may spread.
 type candidate struct {
@@ -71,7 +73,7 @@ func (r *rolling) confine(slots []slot, want []string, c candidate, yields, paus
 		case exists && s.template == c.template:
 			onTrial++
 		case template != c.template:
-		case s.completed: // it has nothing to lose, and can prove nothing
+		case s.completed: // it has nothing to lose, and an additional pod would repeat its work
 		case exists:
 			allowed[i], waiting = s.template, append(waiting, s)
 		case c.standby == "":

@@ -28,11 +28,11 @@ func members(s *lifecycle.Scene) []*lifecycle.Object {
 }
 
 // unfit returns why a machine gets no pod of a deployment, whatever room it has, or "".
-func unfit(c lifecycle.Cluster, o, machine *lifecycle.Object) string {
+func unfit(s *lifecycle.Scene, o, machine *lifecycle.Object) string {
 	if machine.Fields.String("lifecycle.target") == api.TargetDrained {
 		return "is drained"
 	}
-	return cmp.Or(pod.Mismatch(machine, o.Fields), pod.Barred(c, o.Key.Namespace, o.Fields, machine.Key.Name))
+	return cmp.Or(pod.Mismatch(machine, o.Fields), pod.Barred(s.Cluster, o.Key.Namespace, o.Fields, machine.Key.Name))
 }
 
 // skippedMachines returns clauses about the first machines on which a deployment with spec.perMachine has no pod.
@@ -45,7 +45,7 @@ func skippedMachines(s *lifecycle.Scene, o *lifecycle.Object) (clauses []string)
 	var reasons []string
 	machines := map[string][]string{} // by reason
 	for _, m := range members(s) {
-		reason := unfit(s.Cluster, o, m)
+		reason := unfit(s, o, m)
 		if reason != "" && machines[reason] == nil {
 			reasons = append(reasons, reason)
 		}
@@ -81,7 +81,7 @@ func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) 
 		if hosts[m.Key.Name] {
 			used[value] = true
 		}
-		if unfit(s.Cluster, o, m) == "" {
+		if unfit(s, o, m) == "" {
 			offered[value] = true
 		}
 	}

@@ -253,10 +253,8 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	case step.Code == api.RolledBack:
 		f.Remedy = finding.Run("Correct the spec, or find an earlier one with %s, and pass it to `peer rollback "+key+" --to`. "+
 			"If the cause was elsewhere, run `peer roll "+key+" retry`.", "peer history "+key)
-		if spec := of.Object.Fields; spec.Has("spec.apart") && currentBounds(of.Object).unavailable == 0 {
-			f.Remedy.Text += " With spec.apart, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
-		} else if len(pod.HostPorts(spec)) > 0 && currentBounds(of.Object).unavailable == 0 {
-			f.Remedy.Text += " With a host port, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
+		if claim := exclusion(of.Object.Fields, of.Object.Fields); claim != "" && currentBounds(of.Object).unavailable == 0 {
+			f.Remedy.Text += " With " + claim + ", a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
 		}
 	case step.Step == StepPods && onlyParked:
 		f.Sentence, f.Remedy, f.Intended = key+": "+parked.Sentence, parked.Remedy, true

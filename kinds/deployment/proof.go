@@ -65,6 +65,13 @@ func isAbsent(p *lifecycle.Object, c lifecycle.Cluster) bool {
 	return p.Fields.String("lifecycle.target") == api.TargetStopped || pod.Parked(p) || (machine != "" && !c.Member(machine).Alive)
 }
 
+// hasLocalFault reports whether a pod lacks a machine, its volumes or its ports. A fix of the program would not start there either.
+func hasLocalFault(p *lifecycle.Object) bool {
+	return slices.ContainsFunc([]string{"schedule", "admit", "storage", "network"}, func(step string) bool {
+		return p.Results[step].Phase == lifecycle.PhaseFailed
+	})
+}
+
 // judgeProofs returns the proofs that count now, and the candidate. The templates that pods should run must be settled.
 func (d *deployment) judgeProofs(c lifecycle.Cluster, trial api.Fields) (proofs, candidate) {
 	if len(d.want) == 0 { // the next pods begin like the first ones
@@ -77,7 +84,7 @@ func (d *deployment) judgeProofs(c lifecycle.Cluster, trial api.Fields) (proofs,
 		if p, exists := c.Object(d.key(s.index)); exists {
 			isRejected := !slices.Contains(d.want, s.template) && p.Fields.Int("spec.parent.revision") == trial.Int("rejected")
 			s.disqualified = isRejected || (s.serving && !proven.has(s.template) && isProving(p, c))
-			s.absent = isAbsent(p, c)
+			s.absent = isAbsent(p, c) || (proven.has(s.template) && hasLocalFault(p))
 		}
 	}
 	if o, ok := c.Object(d.in.Key); ok {

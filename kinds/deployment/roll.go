@@ -17,7 +17,7 @@ type slot struct {
 	proving   bool
 	completed bool // it has no ports, has exited with 0, and is not restarted
 	failing   bool // see keepsFailing; only known beside an additional pod
-	absent    bool // see isAbsent
+	absent    bool // see isAbsent and hasLocalFault
 	// disqualified is true if it proves nothing although it serves: its revision is rejected, or a first pod is still young.
 	disqualified bool
 	departure

@@ -12,8 +12,8 @@ import (
 // A ready pod has not always passed its probes. An edit of a probe restarts nothing, so the pod stays ready until the new probe fails.
 // And a liveness probe never delays readiness. A rollout must know more, before it gives these probes to other pods.
 
-// fieldPassed identifies the runs of a ready pod's containers and their probes, once all of these have passed. Until then it is "".
-// A pod without probes lacks it.
+// fieldPassed identifies, for each probed container of a ready pod, its run and its probes, once all of these have passed.
+// Until then the container has "".
 const fieldPassed = "status.loops." + LoopReadiness + ".passed"
 
 // ProbesID identifies the [Probes] of a container.
@@ -33,20 +33,17 @@ func ProbedContainers(o *lifecycle.Object) []string {
 
 // PassedProbes reports whether each running container of a pod has passed all the probes that its spec has now.
 func PassedProbes(o *lifecycle.Object) bool {
-	containers := ProbedContainers(o)
-	recorded, isRecorded := o.Results["ready"].Outputs[fieldPassed]
-	if len(containers) == 0 || (!isRecorded && SleepsAfter(o) > 0) { // it fell asleep under 0.3.0, and an upgrade must not wake it
-		return true
-	}
-	return recorded == passedValue(o, containers)
+	return !slices.ContainsFunc(ProbedContainers(o), func(name string) bool {
+		recorded, isRecorded := o.Results["ready"].Outputs[api.Child(fieldPassed, name)]
+		if !isRecorded && SleepsAfter(o) > 0 { // it fell asleep under 0.3.0, and an upgrade must not wake it
+			return false
+		}
+		return recorded != passedValue(o, name)
+	})
 }
 
-func passedValue(o *lifecycle.Object, containers []string) string {
-	var runs []string
-	for _, name := range containers {
-		runs = append(runs, Generation(o.Results["container"].Outputs, name), ProbesID(Probes(o.Fields, name)))
-	}
-	return api.Str(config.Version(fmt.Sprint(runs)))
+func passedValue(o *lifecycle.Object, container string) string {
+	return api.Str(config.Version(Generation(o.Results["container"].Outputs, container) + ProbesID(Probes(o.Fields, container))))
 }
 
 // recordPassed adds fieldPassed to the outputs of the step ready. The probes are no reads of that step, which would look outdated to
@@ -57,17 +54,15 @@ func recordPassed(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) 
 	if !canProbe || !known {
 		return
 	}
-	containers := ProbedContainers(o)
-	if len(containers) == 0 {
-		return
-	}
 
-	undecided := slices.ContainsFunc(containers, func(name string) bool {
+	for _, name := range ProbedContainers(o) {
 		health, _ := prober.Health(in.ID, name)
-		return health.Generation != Generation(o.Results["container"].Outputs, name) || health.Passed != ProbesID(Probes(o.Fields, name))
-	})
-	out[fieldPassed] = passedValue(o, containers)
-	if undecided && in.Previous[fieldPassed] != out[fieldPassed] { // a peer that has restarted has no reports yet
-		out[fieldPassed] = api.Str("")
+		passes := health.Generation == Generation(o.Results["container"].Outputs, name) && health.Passed == ProbesID(Probes(o.Fields, name))
+
+		at := api.Child(fieldPassed, name)
+		out[at] = passedValue(o, name)
+		if !passes && in.Previous[at] != out[at] { // a peer that has restarted has no reports yet
+			out[at] = api.Str("")
+		}
 	}
 }

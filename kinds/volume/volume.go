@@ -87,7 +87,8 @@ func Fields(at string) []api.Field {
 		{Path: at + ".grace", Type: api.TypeDuration, Computed: "that of the pod, or 30s, or 5s with sync",
 			Doc: "How long the machine may be silent before a failover begins. The longest among a pod's volumes applies. The old " +
 				"lease must also end, which takes 17s: during the grace, or after it if the copy is on a member. If only the peer is dead " +
-				"and the machine's kernel answers, a failover that would lose writes waits up to 5m more."},
+				"and the machine's kernel answers, a failover that would lose writes waits up to 5m more. The manager that decides " +
+				"can't ask a kernel behind the NAT of another place, and does not wait then."},
 		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",
 			Doc: "Whether copies and backups show a single instant, as databases need it. The pods are paused while a snapshot is " +
 				"made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data. With a size, a " +

@@ -28,7 +28,7 @@ type origin string
 const (
 	originLoaded origin = "loaded" // or pushed, which takes the role privileged
 	originPulled origin = "pulled" // for any pod
-	// originUnknown is that of an image from a machine of an earlier release.
+	// originUnknown is that of an image that an earlier release has pulled or passed on.
 	originUnknown origin = "unknown"
 )
 
@@ -47,7 +47,9 @@ func (v version) compare(w version) int {
 	case v.origin == originPulled && w.origin == originLoaded:
 		return -1
 	}
-	return cmp.Or(v.since.Compare(w.since), cmp.Compare(v.target.Digest, w.target.Digest))
+
+	// An earlier release has passed a load on without its origin. The name of a load sorts before the others.
+	return cmp.Or(v.since.Compare(w.since), cmp.Compare(v.target.Digest, w.target.Digest), cmp.Compare(w.origin, v.origin))
 }
 
 func versionOf(image images.Image) version {
@@ -57,7 +59,7 @@ func versionOf(image images.Image) version {
 	}
 
 	told := origin(image.Labels[labelOrigin]) // earlier releases wrote none
-	v.origin = cmp.Or(told, originPulled)
+	v.origin = cmp.Or(told, originUnknown)
 	if told != originPulled && image.Labels[labelLoaded] != "" {
 		v.origin = originLoaded
 	}
@@ -100,13 +102,14 @@ func (s *Store) renew(ctx context.Context, ref imageRef) (imageRef, error) {
 	if ref.local() || ref.digest != "" {
 		return ref, nil
 	}
-	if s.latest(ctx, ref).origin == originLoaded {
-		return s.pullByDigest(ctx, ref)
-	}
 
-	unlock, err := s.refs.Lock(ctx, ref.name)
+	unlock, err := s.refs.Lock(ctx, ref.name) // a load may be under way
 	if err != nil {
 		return ref, err
+	}
+	if s.latest(ctx, ref).origin == originLoaded {
+		unlock()
+		return s.pullByDigest(ctx, ref)
 	}
 	defer unlock()
 	return ref, s.pull(ctx, ref)

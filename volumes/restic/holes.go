@@ -37,7 +37,7 @@ func (r Repository) writeSparse(ctx context.Context, snapshot, data string, file
 		} else {
 			err = r.writeFile(ctx, snapshot, root, name, f)
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, os.ErrExist) { // restic before 0.13 can't leave a file out, and has restored it
 			return fmt.Errorf("restore %q: %w", name, err)
 		}
 		if f.Links > 1 {
@@ -63,6 +63,9 @@ func (r Repository) writeFile(ctx context.Context, snapshot string, root *os.Roo
 	err = r.runWith(ctx, "", &messages{}, out, "dump", "--no-lock", snapshot, f.path)
 	if err = cmp.Or(out.err, err); err != nil {
 		return err
+	}
+	if out.length != int64(f.Size) {
+		return fmt.Errorf("restic has written %d of its %d bytes", out.length, f.Size)
 	}
 	return cmp.Or(file.Truncate(out.length), f.describe(file), root.Chtimes(name, f.Atime, f.Mtime))
 }

@@ -20,8 +20,8 @@ var ErrNoSpace = errors.New("the backup does not fit")
 // That is slower, so files with fewer zeros get their holes only if the data does not fit otherwise.
 func (r Repository) Restore(ctx context.Context, snapshot, into string) error {
 	all, err := r.sparseFiles(ctx, snapshot)
-	if err != nil {
-		return err
+	if err != nil { // the data may fit without holes, and restic reports a damaged backup by itself
+		all = nil
 	}
 
 	hollow := slices.DeleteFunc(slices.Clone(all), func(f sparseFile) bool { return f.zeros < f.Size/2 })

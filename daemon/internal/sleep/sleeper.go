@@ -106,7 +106,7 @@ func (s *Sleeper) plans(ctx context.Context, all bool) (map[string]plan, error) 
 				continue
 			}
 
-			if t != nil && t.currentPlan().object == o {
+			if t != nil && t.currentPlan().object == o && t.currentPlan().serving { // a doubt may end without a write
 				plans[o.ID] = t.currentPlan()
 			} else if seen, ok := c.See(o.Key); ok { // it has the derived fields too
 				plans[o.ID] = planOf(o, pod.Serving(seen.Object, seen.Kind.Graph))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -112,8 +113,10 @@ func leave(c *cobra.Command, cfg daemon.Config, now bool, p *purge) error {
 	if !now && len(got.GetMachines()) > 1 {
 		err = vacate(c, peer, got, p)
 	} else if p != nil {
-		left, unknown := leftBehind(c.Context(), peer, got)
-		if unknown != nil { // a damaged peer must still be able to leave
+		asking, cancel := context.WithTimeout(c.Context(), time.Minute)
+		defer cancel()
+		left, unknown := leftBehind(asking, peer, got)
+		if unknown != nil { // a damaged peer, or one with a hanging disk, must still be able to leave
 			left = storedData(cfg.Data)
 		}
 		err = p.confirm(c.Context(), left, "this machine has not left, and nothing was erased")
@@ -180,13 +183,13 @@ func reachesManager(all []*apiv1.MachineInfo) bool {
 	return len(managers) == 0 || slices.ContainsFunc(managers, (*apiv1.MachineInfo).GetConnected)
 }
 
-// withoutSpareCopies drops the copies of volumes whose home is another machine. A member can't list the data there.
+// withoutSpareCopies drops the copies of volumes that work on another machine. A member can't list the data there.
 func withoutSpareCopies(ctx context.Context, peer *client.Client, all []*apiv1.MachineInfo, left []*apiv1.VolumeData) []*apiv1.VolumeData {
 	for _, m := range all {
 		if len(left) == 0 || m.GetSelf() || !m.GetAlive() {
 			continue
 		}
-		homes, _ := volumes.HomesOn(ctx, peer, m.GetName()) // without them, the copies count as the last ones
+		homes, _ := volumes.HeldOn(ctx, peer, m.GetName()) // without them, the copies count as the last ones
 		left = slices.DeleteFunc(left, func(d *apiv1.VolumeData) bool {
 			return (d.GetRole() == "copy" || d.GetRole() == "sync copy") && slices.Contains(homes, client.KeyOf(d.GetKey()))
 		})
