@@ -135,7 +135,7 @@ func TestLatestReleaseTakesOverSharedShims(t *testing.T) {
 		until(t, name+" logs the signal", func() bool { return strings.Contains(c.must(t, 1, "logs", "pod/"+name), "asked to reload") })
 	}
 
-	c.must(t, 1, "delete", "deployment/shared")
+	c.must(t, 1, "delete", "deployment/shared", "deployment/later") // both use these shims
 	for shim := range shims {
 		until(t, "the shim ends", func() bool { return !alive(int64(shim)) })
 	}
