@@ -16,8 +16,8 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-// checkAttainable returns an error if no object of its kind and spec ever meets a condition. Another target is no reason, since a switch may
-// be on its way from another machine.
+// checkAttainable returns an error if no object of its kind and spec ever meets a condition. Another target is no reason, since a switch
+// may be on its way from another machine.
 func checkAttainable(state *apiv1.ObjectState, condition string) error {
 	if state.GetGone() {
 		return nil
