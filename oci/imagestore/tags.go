@@ -103,7 +103,7 @@ func (s *Store) renew(ctx context.Context, ref imageRef) (imageRef, error) {
 		return ref, nil
 	}
 
-	unlock, err := s.refs.Lock(ctx, ref.name) // a load may be under way
+	unlock, err := s.refs.Lock(ctx, ref.name) // a load may be in progress
 	if err != nil {
 		return ref, err
 	}
