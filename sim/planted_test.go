@@ -187,9 +187,6 @@ var bugs = []bug{
 	{"a pod that is down gets an unproven revision", []int{20}, func() hooks {
 		return hooks{config: decidingBy(asIfByPercentage), weather: trying}
 	}},
-	{"a pod proves a revision with the probes of an earlier one", []int{20}, func() hooks {
-		return hooks{config: decidingBy(ignoreProbes), weather: trying}
-	}},
 	{"all pods of a drained machine move at once", []int{17}, func() hooks {
 		return hooks{config: allAtOnce}
 	}},

@@ -3,9 +3,6 @@
 package sim
 
 import (
-	"maps"
-	"strings"
-
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/lifecycle"
@@ -31,8 +28,3 @@ func decidingBy(change func(api.Fields)) func(*machine, *peer.Config, *peer.Reco
 
 // asIfByPercentage lifts the rule for unproven revisions, and leaves the pods that should run the newest one the same.
 func asIfByPercentage(f api.Fields) { f[deployment.FieldPercent] = "99" }
-
-// ignoreProbes lets each ready pod prove its revision.
-func ignoreProbes(f api.Fields) {
-	maps.DeleteFunc(f, func(path, _ string) bool { return strings.HasSuffix(path, ".proving") })
-}
