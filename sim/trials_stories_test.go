@@ -109,6 +109,18 @@ func TestAWrongProbeStopsAtTheFirstPod(t *testing.T) {
 	s.wantRevisions("1 1 1")
 }
 
+// With one of the delays, the earlier probe makes the pod ready just when the wrong one arrives.
+func TestAWrongProbeDoesNotPassWhileNothingIsProven(t *testing.T) {
+	for delay := 200 * time.Millisecond; delay < 600*time.Millisecond; delay += 50 * time.Millisecond {
+		s := withProbes(t, 3, appWith("surge: 0, unavailable: 1, "+strings.Replace(probed, rightProbe, wrongProbe, 1)))
+		s.people.write(s.machines[0], "fix", patchOf(appKey, fieldProbe, api.Str(rightProbe)))
+		s.runFor(delay)
+		s.people.write(s.machines[0], "undo", patchOf(appKey, fieldProbe, api.Str(wrongProbe)))
+		s.runFor(time.Second)
+		s.wantConverged(false)
+	}
+}
+
 func TestAChangedProbeThatPassesRestartsNothing(t *testing.T) {
 	s := withProbes(t, 3, appWith("replicas: 3, surge: 0, unavailable: 1, "+probed))
 	s.wantRange(3, 3, patchOf(appKey, "spec.containers.app.probes.readiness.period", `"7s"`))

@@ -31,11 +31,10 @@ func isProving(p *lifecycle.Object, c lifecycle.Cluster) bool {
 }
 
 // deriveTrial adds, below the paths of the pods, what decides whether they prove a template, and where its trial takes place.
-// While nothing is proven, no pod waits for a proof.
 func deriveTrial(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, paths []string, fields api.Fields) {
 	status := o.Results[StepPods].Outputs
 	proven := proofs(status.Strings(fieldProofs))
-	if len(proven) == 0 || features.Behind(v, features.Orderly) != "" {
+	if (len(proven) == 0 && !replacesRevision(o)) || features.Behind(v, features.Orderly) != "" {
 		return
 	}
 
@@ -51,6 +50,14 @@ func deriveTrial(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 			fields[paths[i]+".failing"] = "true"
 		}
 	}
+}
+
+// replacesRevision reports whether a later revision than the first has yet to reach all pods. Its pods must prove it even if nothing is
+// proven, or it could pass its trial by the probes of the revision before. See [provenAtRest] for the other pods.
+func replacesRevision(o *lifecycle.Object) bool {
+	status := o.Results[StepPods].Outputs
+	isComplete := status.Int("status.newest") == int64(o.Revisions.Newest) && status.Has("status.trial.complete")
+	return o.Revisions.Previous > 0 && !isComplete
 }
 
 // keepsFailing reports whether a pod does not serve, and is unlikely to with its own template. One crash does not show that.
