@@ -1,14 +1,17 @@
 package sim
 
 import (
+	"context"
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/data/pair"
 	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
 
@@ -28,10 +31,23 @@ func (s synced) wantPair(home, partner *machine) {
 	}
 }
 
+// drain drains a machine, and returns the volume's partner at the moment when that is done, if it is in sync.
+func (s synced) drain(m *machine) (partner string) {
+	s.t.Helper()
+	s.people.write(m, "drain", drainOf(m))
+	s.until(10*time.Millisecond, func() bool { return s.isDrained(m) })
+	if v := volumeOn(m); v.Status.String("status.loops.volume.sync.state") == host.SyncInSync {
+		return volume.Partner(v)
+	}
+	return ""
+}
+
 func TestSyncMovesItsCopyInADrain(t *testing.T) {
 	s := newSynced(t, 1)
 	pid := s.on(s.home).user().status.PID
-	s.write(s.home, drainOf(s.spare))
+	if got := s.drain(s.spare); got != s.third().name {
+		t.Errorf("the drain ends with a complete copy on %q; want %s", got, s.third().name)
+	}
 	s.wantPair(s.home, s.third())
 	if s.on(s.home).user().status.PID != pid {
 		t.Error("the pod has restarted")
@@ -46,7 +62,9 @@ func TestSyncMovesItsCopyInADrain(t *testing.T) {
 
 func TestSyncLeavesADrainedHomeWithBothDisks(t *testing.T) {
 	s := newSynced(t, 1)
-	s.write(s.spare, drainOf(s.home))
+	if got := s.drain(s.home); got != s.third().name {
+		t.Errorf("the drain ends with a complete copy on %q; want %s", got, s.third().name)
+	}
 	s.wantPair(s.spare, s.third())
 }
 
@@ -56,9 +74,9 @@ func TestSyncOnlySwapsTheRolesInADrainIfNoOtherMachineFits(t *testing.T) {
 	s.write(s.spare, drainOf(s.home))
 	s.wantHome(s.spare)
 	s.wantPair(s.spare, s.home)
+	s.wantDrained(s.home)
 
-	resume := api.Fields{"lifecycle.target": api.Str(api.TargetReady)}
-	s.write(s.spare, peer.Edit{Kind: peer.EditPatch, Key: machineKey(s.third().name), Fields: resume})
+	s.write(s.spare, resumeOf(s.third()))
 	s.wantPair(s.spare, s.third())
 }
 
@@ -76,6 +94,42 @@ func TestSyncKeepsItsCopyInADrainIfTheOtherMachineIsFull(t *testing.T) {
 	s.write(s.home, drainOf(s.spare))
 	s.wantPair(s.home, s.spare)
 	s.wantHome(s.home)
+	s.wantDrained(s.spare)
+}
+
+func TestSyncReturnsToItsDrainedCopyIfTheOtherMachineCannotConnect(t *testing.T) {
+	s := newSynced(t, 1)
+	node, attempts := s.home.host.sync.node, 0
+	call := node.Call
+	node.Call = func(ctx context.Context, machine string, r pair.Request) (pair.Reply, error) {
+		if machine == s.third().name && r.Op == pair.Connect {
+			attempts++
+			return pair.Reply{}, errors.New("no tunnel")
+		}
+		return call(ctx, machine, r)
+	}
+
+	s.drain(s.spare)
+	s.wantPair(s.home, s.spare)
+	s.runFor(5 * time.Minute)
+	why := s.why(s.home, s.volume().Key.String())
+	if attempts != 1 || !strings.Contains(why, "its copy stays on the drained "+s.spare.name) {
+		t.Errorf("after %d attempts, want 1, why says:\n%s", attempts, why)
+	}
+
+	node.Call = call
+	s.write(s.spare, resumeOf(s.spare))
+	s.drain(s.spare)
+	s.wantPair(s.home, s.third())
+}
+
+func TestSyncReturnsToItsDrainedCopyIfTheOtherMachineIsLostMeanwhile(t *testing.T) {
+	s := newSynced(t, 1)
+	s.people.write(s.home, "drain", drainOf(s.spare))
+	s.until(10*time.Millisecond, func() bool { return s.register().Partner.Machine == s.third().name })
+	s.third().cutPower()
+	s.runFor(time.Minute)
+	s.wantPair(s.home, s.spare)
 }
 
 func TestSyncFailsOverToADrainedCopy(t *testing.T) {

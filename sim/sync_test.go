@@ -102,12 +102,6 @@ func TestSyncFailsOverWithin25Seconds(t *testing.T) {
 	}
 }
 
-func TestSyncSwapsTheRolesInADrain(t *testing.T) {
-	s := newSynced(t, 1)
-	s.write(s.spare, drainOf(s.home))
-	s.wantHome(s.spare)
-}
-
 func TestSyncSwapsTheRolesInAMove(t *testing.T) {
 	s := newSynced(t, 1)
 	s.request(s.home, volume.Request{Machine: s.spare.name})

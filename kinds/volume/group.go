@@ -134,7 +134,10 @@ func (g *group) derive() api.Fields {
 		f["sent"] = "true"
 	}
 	if s.Fields.Int("spec.copies") > 0 {
-		f["spares"] = api.List(append(g.spares(), g.full(fullForCopy)...)...)
+		f["spares"] = api.List(slices.Concat(g.spares(), g.full(fullForCopy), g.refused())...)
+		if machine := g.evacuated(); machine != "" {
+			f[derivedEvacuated] = api.Str(machine)
+		}
 		deriveCopies(g.c, s, next, f)
 	}
 	return f
@@ -342,8 +345,9 @@ const sparePatience = 5 * time.Minute
 
 // spares returns the machines that can go on keeping copies, best first.
 func (g *group) spares() (list []string) {
-	for _, machine := range slices.Concat(oldPartners(g.volumes), g.volumes[0].copies("status.copies"), g.self.copies("status.copies")) {
-		if machine != g.self.Home() && keepsCopy(g, machine) && g.suits(machine) && !slices.Contains(list, machine) {
+	chosen := slices.Concat(g.volumes[0].copies("status.copies"), g.self.copies("status.copies"))
+	for _, machine := range slices.Concat(oldPartners(g.volumes), chosen, []string{g.evacuated()}) {
+		if machine != "" && machine != g.self.Home() && keepsCopy(g, machine) && g.suits(machine) && !slices.Contains(list, machine) {
 			list = append(list, machine)
 		}
 	}
@@ -367,8 +371,9 @@ func (g *group) schedule() (lifecycle.Outputs, error) {
 // spread chooses the machines for the copies.
 func (g *group) spread() (lifecycle.Outputs, error) {
 	want, list := int(g.self.Fields.Int("spec.copies")), g.spares()
+	avoid := append(g.refused(), g.self.Home())
 	for lost := (zoning{g}).lostNear(list); len(list) < want; lost-- {
-		machine, why := zoning{g}.fitCopy(append(slices.Clone(list), g.self.Home()), lost > 0)
+		machine, why := zoning{g}.fitCopy(slices.Concat(list, avoid), lost > 0)
 		if machine == "" {
 			return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, fmt.Sprintf("it has %d of %d copies, and %s", len(list), want, why))
 		}
@@ -378,10 +383,12 @@ func (g *group) spread() (lifecycle.Outputs, error) {
 	why := make([]string, want)
 	for i, machine := range list {
 		if g.leads() || !slices.Contains(g.volumes[0].copies("status.copies"), machine) {
-			list[i], why[i] = g.roomier(fullForCopy, machine, append([]string{g.self.Home()}, list...)...)
+			list[i], why[i] = g.roomier(fullForCopy, machine, slices.Concat(avoid, list)...)
 		}
 	}
-	return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, cmp.Or(why...))
+	out := lifecycle.Outputs{"status.copies": api.List(list...)}
+	stays := g.noteEvacuation(out)
+	return decided(out, cmp.Or(append(why, stays)...))
 }
 
 func decided(out lifecycle.Outputs, why string) (lifecycle.Outputs, error) {

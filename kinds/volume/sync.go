@@ -61,11 +61,15 @@ func oldPartners(volumes []State) (list []string) {
 	return slices.DeleteFunc(list, func(machine string) bool { return machine == "" })
 }
 
-// keepsCopy reports whether a machine may keep the copy that it has. A synchronous one stays during a drain: most drains end with a
-// reboot, and the volume would be unprotected while another machine gets all its blocks.
+// keepsCopy reports whether a machine may keep the copy that it has. A synchronous one stays on a drained machine unless it can be
+// replaced. Until the home has confirmed a move, the volume may need that disk.
 func keepsCopy(g *group, machine string) bool {
+	if g.usable(machine, sparePatience) {
+		return !slices.Contains(g.refused(), machine)
+	}
+
 	isSync := slices.ContainsFunc(g.volumes, func(s State) bool { return s.Claim.Sync })
-	return g.usable(machine, sparePatience) || (isSync && !g.lasted(g.c.Member(machine), sparePatience))
+	return isSync && !g.lasted(g.c.Member(machine), sparePatience) && !(g.self.Held() && g.canReplace(machine))
 }
 
 func syncSteps() []lifecycle.Step {
@@ -110,6 +114,7 @@ func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.
 	noteSync(out, state, shutdown)
 	if len(partners) > 0 {
 		noteRoom(out, fullForCopy, partners[0], err)
+		noteRefusal(out, in, partners[0], state)
 	}
 	if err == nil && state.Partner != "" {
 		return out, nil
@@ -133,7 +138,7 @@ const percentStep = 5
 // noteSync updates the outputs of the step copy. If the state is unknown, the copy remains the heir.
 func noteSync(out lifecycle.Outputs, state host.SyncState, shutdown string) {
 	if state.Phase != "" {
-		maps.DeleteFunc(out, func(path, _ string) bool { return path != fullForCopy })
+		maps.DeleteFunc(out, func(path, _ string) bool { return path != fullForCopy && path != fieldRefused })
 		out[fieldSyncState] = api.Str(state.Phase)
 	}
 	switch state.Phase {

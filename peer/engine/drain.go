@@ -27,7 +27,7 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 		if pod.life == 0 || v == lifecycle.Converged && pod.kind.Down(e.table.goal(pod)) || podkind.Finished(pod.snap(), &view{e: e}) {
 			continue // it runs nothing and only keeps its place
 		}
-		if volume.Parked(&view{e: e}, podkind.Pods{}, pod.snap()) {
+		if staysBehind(&view{e: e}, pod, t.ref.Name) {
 			continue
 		}
 		if pod.kind.Table.HasContainers {
@@ -59,6 +59,14 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 	}
 }
 
+// staysBehind reports whether an object is a volume whose data or copy remains on a drained machine.
+func staysBehind(v *view, t *tracked, machine string) bool {
+	if volume.Is(api.Key(t.ref)) && t.placed != machine {
+		return !volume.MovesCopy(v, podkind.Pods{}, t.snap())
+	}
+	return volume.Parked(v, podkind.Pods{}, t.snap())
+}
+
 // awaitHandover keeps a machine from being drained while it answers for an address of a pool.
 func awaitHandover(t *tracked, eval *lifecycle.Evaluation) {
 	addresses := machinekind.PoolAddresses(t.snap())
@@ -75,7 +83,7 @@ func awaitHandover(t *tracked, eval *lifecycle.Evaluation) {
 	}
 }
 
-// hosted returns the objects that are placed on a machine, and the pods that have yet to vacate it.
+// hosted returns the objects that are placed on a machine, and those that may have yet to vacate it.
 func (e *table) hosted(machine string) []*tracked {
 	return append(e.placed.sorted(machine), e.vacating.existing(machine)...)
 }
@@ -90,14 +98,15 @@ func (e *propagator) lessPlaced(machine string) {
 	e.table.mark(t.ref)
 }
 
-// indexVacating records the machine that still has the containers or the address of a pod that has been placed elsewhere.
+// indexVacating records the machine that still has the containers or the address of a pod that has been placed elsewhere, or the
+// synchronous copy of a volume.
 func (e *propagator) indexVacating(t *tracked) {
-	if !t.kind.Table.HasContainers {
-		return
-	}
-
 	machine := ""
-	if t.life != 0 {
+	switch {
+	case t.life == 0:
+	case !t.kind.Table.HasContainers:
+		machine = volume.CopyHolder(t.snap())
+	default:
 		machine = podkind.Vacates(t.snap())
 		if podkind.Parked(t.snap()) {
 			e.lessPlaced(t.placed)

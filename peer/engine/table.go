@@ -28,7 +28,8 @@ type table struct {
 	ofKind index
 	// indexes holds the indexes of each kind that have been used since the start, sorted by name.
 	indexes map[string][]*termIndex
-	// vacating maps a machine to the pods that are placed elsewhere, and that it has yet to stop.
+	// vacating maps a machine to the pods that are placed elsewhere, and that it has yet to stop, and to the volumes whose synchronous
+	// copy it has.
 	vacating index
 	// children maps the key of a parent to its children, for all its incarnations.
 	children index

@@ -1,0 +1,134 @@
+package volume
+
+import (
+	"fmt"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/lifecycle"
+)
+
+// A drain moves a synchronous copy if another machine fits. DRBD connects only two disks, so the volume has one until the new copy has
+// caught up. Each machine therefore gets one attempt in a drain, and the copy returns to the drained machine if none succeeds.
+
+const (
+	// fieldReplaced is the machine that had the synchronous copy, until its replacement is in sync.
+	fieldReplaced = "status.loops." + loopScheduler + ".replaced"
+	// fieldRefused lists the machines that could not take the copy of the drained machine.
+	fieldRefused = "status.loops." + loopVolume + ".refused"
+	// derivedEvacuated is the result of [group.evacuated], if there is one.
+	derivedEvacuated = "evacuated"
+)
+
+// CopyHolder returns the machine that keeps the copy of a synchronous volume, or whose copy is being replaced. Otherwise it returns "".
+func CopyHolder(o *lifecycle.Object) string {
+	if !Is(o.Key) || o.Deleted {
+		return ""
+	}
+	return Of(o).copyHolder()
+}
+
+func (s State) copyHolder() string {
+	if !s.Claim.Sync {
+		return ""
+	}
+
+	candidates := slices.Concat([]string{s.Status.String(fieldReplaced)}, oldPartners([]State{s}), s.copies("status.copies"))
+	for _, machine := range candidates {
+		if machine != "" && machine != s.Home() {
+			return machine
+		}
+	}
+	return ""
+}
+
+// MovesCopy reports whether the drain of a volume's [CopyHolder] has to wait for a copy on another machine.
+func MovesCopy(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) bool {
+	g := groupOf(c, pods, o)
+	holder := g.self.copyHolder()
+	if holder == "" || holder != g.evacuated() || !c.Member(g.self.Home()).Alive {
+		return false
+	}
+	return g.self.Status.Has(fieldReplaced) || g.canReplace(holder)
+}
+
+// evacuated returns the machine whose synchronous copies should move or are moving, or "". Peers of 0.3.0 move none.
+func (g *group) evacuated() string {
+	for _, s := range g.volumes {
+		holder := s.copyHolder()
+		isLeaving := maintenance.Drained(g.c, holder) || s.Status.Has(fieldReplaced)
+		if holder == "" || !isLeaving || g.isInSyncWithout(holder) || g.lasted(g.c.Member(holder), sparePatience) {
+			continue
+		}
+
+		g.c.Follow(api.Key{Kind: "Machine"})
+		if features.Behind(g.c, features.Orderly) == "" {
+			return holder
+		}
+	}
+	return ""
+}
+
+// isInSyncWithout reports whether each synchronous volume of the group has a complete copy on another machine than the given one.
+func (g *group) isInSyncWithout(machine string) bool {
+	return !slices.ContainsFunc(g.volumes, func(s State) bool {
+		partner := Partner(s)
+		return s.Claim.Sync && (partner == "" || partner == machine || s.Status.String(fieldSyncState) != host.SyncInSync)
+	})
+}
+
+// canReplace reports whether another machine can get the synchronous copies that one has. A silent home may need those.
+func (g *group) canReplace(machine string) bool {
+	home := g.self.Home()
+	if g.evacuated() == "" || !g.c.Member(home).Alive {
+		return false
+	}
+
+	g.c.Follow(api.Key{Kind: "Pod"})
+	other, _ := g.essential().fit(Wish{Avoid: append(g.refused(), home, machine)})
+	return other != ""
+}
+
+// refused returns the machines that have had their attempt. A volume with further copies may still use them.
+func (g *group) refused() (machines []string) {
+	if g.self.Fields.Int("spec.copies") > 1 || g.evacuated() == "" {
+		return nil
+	}
+
+	for _, s := range g.volumes {
+		machines = append(machines, s.Status.Strings(fieldRefused)...)
+	}
+	return machines
+}
+
+// noteEvacuation adds fieldReplaced to the outputs of the step spread. If the copy had to return, it says why.
+func (g *group) noteEvacuation(out lifecycle.Outputs) (why string) {
+	machine := g.evacuated()
+	switch {
+	case machine == "" || !g.self.Claim.Sync:
+	case !slices.Contains(out.Strings("status.copies"), machine):
+		out[fieldReplaced] = api.Str(machine)
+	case len(g.refused()) > 0 && maintenance.Drained(g.c, machine):
+		why = fmt.Sprintf("its copy stays on the drained %s, since %s could not take it; `peer events %s` has the cause, "+
+			"and `peer machine resume %[1]s` and another drain try again", machine, g.refused()[0], g.self.Key)
+	}
+	return why
+}
+
+// noteRefusal updates fieldRefused in the outputs of the step copy, after an attempt to give a machine the copy.
+func noteRefusal(out lifecycle.Outputs, in lifecycle.Inputs, machine string, state host.SyncState) {
+	evacuated := in.Fields.String(derivedEvacuated)
+	if evacuated == "" {
+		delete(out, fieldRefused)
+		return
+	}
+
+	refused := out.Strings(fieldRefused)
+	hasFailed := state.Phase != "" && state.Partner != machine
+	if hasFailed && machine != evacuated && !slices.Contains(refused, machine) {
+		out[fieldRefused] = api.List(append(refused, machine)...)
+	}
+}
