@@ -10,12 +10,15 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/netstack/service"
 )
 
 // Forget makes the kernel forget the connections that it sends to the pods through services, and
 // returns their number. With udpOnly, it forgets only UDP flows. They have no end, and would stay
 // with a pod that accepts no new connections. Forget reads all connections of the machine, so pass
-// all pods in one call.
+// all pods in one call. That can take seconds on a busy machine, and a pod may serve again meanwhile. So a connection
+// stays if its service leads to its pod at that moment.
 func (t *Table) Forget(pods []netip.Addr, udpOnly bool) (int, error) {
 	return t.forget(pods, func(flow *netlink.ConntrackFlow) bool { return !udpOnly || flow.Forward.Protocol == unix.IPPROTO_UDP })
 }
@@ -38,7 +41,7 @@ func (t *Table) forget(pods []netip.Addr, selected func(*netlink.ConntrackFlow) 
 		return 0, fmt.Errorf("open a conntrack socket: %w", err)
 	}
 	defer h.Close()
-	f := forgotten{pods: make(map[netip.Addr]struct{}, len(pods)), prefix: t.cfg.Prefix, selected: selected, external: t.externals()}
+	f := forgotten{table: t, pods: make(map[netip.Addr]struct{}, len(pods)), selected: selected, external: t.externals()}
 	for _, a := range pods {
 		f.pods[a] = struct{}{}
 	}
@@ -51,8 +54,8 @@ func (t *Table) forget(pods []netip.Addr, selected func(*netlink.ConntrackFlow) 
 
 // forgotten matches connections to a service or load balancer that one of the pods answers.
 type forgotten struct {
+	table    *Table
 	pods     map[netip.Addr]struct{}
-	prefix   netip.Prefix
 	selected func(*netlink.ConntrackFlow) bool
 	// external holds the addresses of load balancers.
 	external map[netip.Addr]struct{}
@@ -73,11 +76,29 @@ func (f forgotten) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
 		return false
 	}
 	to := address(flow.Forward.DstIP)
-	if _, external := f.external[to]; !external && !f.prefix.Contains(to) {
+	if _, external := f.external[to]; !external && !f.table.cfg.Prefix.Contains(to) {
 		return false
 	}
 	_, ok := f.pods[address(flow.Reverse.SrcIP)]
-	return ok
+	return ok && !f.table.isEndpoint(flow)
+}
+
+// isEndpoint reports whether the service of a connection sends new connections to the same pod.
+func (t *Table) isEndpoint(flow *netlink.ConntrackFlow) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.have == nil {
+		return false
+	}
+
+	port := service.Where{Address: address(flow.Forward.DstIP), Protocol: protocolName(flow.Forward.Protocol), Port: flow.Forward.DstPort}
+	pod := netip.AddrPortFrom(address(flow.Reverse.SrcIP), flow.Reverse.SrcPort)
+	for number := range t.have.numbers {
+		if t.have.endpoints[slot{port, number}] == pod {
+			return true
+		}
+	}
+	return false
 }
 
 func address(ip net.IP) netip.Addr {

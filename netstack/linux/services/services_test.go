@@ -134,10 +134,12 @@ func TestAnUnansweredConnectionMovesToAnotherPod(t *testing.T) {
 	accepted, err := w.Dial(w.Pods[0].Space, "tcp", at(s))
 	check(t, err)
 	defer accepted.Close()
+	w.sync(w.service(1, 2))
 	if forgot, err := w.table.ForgetUnanswered(lost); err != nil || forgot != 0 {
 		t.Errorf("forgot %d accepted connections, %v", forgot, err)
 	}
 
+	w.sync(s)
 	w.ShIn(w.Pods[1].Space, "nft 'table inet dead { chain in { type filter hook input priority 0; tcp dport 8080 drop; }; }'")
 	connected := make(chan error, 1) // the only result
 	go func() {
@@ -155,6 +157,28 @@ func TestAnUnansweredConnectionMovesToAnotherPod(t *testing.T) {
 	_, err = w.table.ForgetUnanswered(lost)
 	check(t, err)
 	check(t, <-connected)
+}
+
+// On a busy machine, a lost pod may serve again before its connections are forgotten.
+func TestTheConnectionsOfAPodThatServesAgainAreKept(t *testing.T) {
+	w := newWorld(t, 3)
+	w.Serve(1, 8080)
+	w.Serve(2, 8080)
+	s, lost := w.service(1, 2, 1), []netip.Addr{w.Pods[1].Address}
+	w.sync(w.service(1, 1))
+	conn, err := w.Dial(w.Pods[0].Space, "tcp", at(s))
+	check(t, err)
+	defer conn.Close()
+
+	w.sync(s)
+	if forgot, err := w.table.Forget(lost, false); err != nil || forgot != 0 {
+		t.Errorf("forgot %d connections of a pod that serves, %v; want none", forgot, err)
+	}
+
+	w.sync(w.service(1, 2))
+	if forgot, err := w.table.Forget(lost, false); err != nil || forgot != 1 {
+		t.Errorf("forgot %d connections of a pod that has left, %v; want 1", forgot, err)
+	}
 }
 
 func say(t *testing.T, conn net.Conn) string {

@@ -77,11 +77,14 @@ func readWhere(key []byte) (service.Where, bool) {
 		return service.Where{}, false
 	}
 	a, ok := netip.AddrFromSlice(key[:addressBytes])
-	protocol := "tcp"
-	if key[addressBytes] == unix.IPPROTO_UDP {
-		protocol = "udp"
+	return service.Where{Address: a, Protocol: protocolName(key[addressBytes]), Port: binary.BigEndian.Uint16(key[addressBytes+4:])}, ok
+}
+
+func protocolName(number byte) string {
+	if number == unix.IPPROTO_UDP {
+		return "udp"
 	}
-	return service.Where{Address: a, Protocol: protocol, Port: binary.BigEndian.Uint16(key[addressBytes+4:])}, ok
+	return "tcp"
 }
 
 func protocolNumber(name string) byte {
