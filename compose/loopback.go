@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
@@ -84,6 +85,9 @@ func (p *Project) yieldLoopbackPorts(ctx context.Context, c Cluster) error {
 		f := p.Objects[key]
 		for _, port := range pod.LoopbackPorts(f) {
 			holder := cmp.Or(pod.ClusterUser(int(port.Host)), holders[port.Host])
+			if holder == "" && isListedOutOfSight(ctx, c, key, port) {
+				holder = "another namespace"
+			}
 			if holder == "" {
 				continue
 			}
@@ -93,6 +97,30 @@ func (p *Project) yieldLoopbackPorts(ctx context.Context, c Cluster) error {
 		}
 	}
 	return nil
+}
+
+// planner is a [Cluster] that says what it would do with edits.
+type planner interface {
+	Plan(context.Context, *apiv1.ApplyRequest) (*apiv1.PlanResponse, error)
+}
+
+// isListedOutOfSight reports whether a namespace that the caller can't read lists a port. Only a refusal shows that, so it plans a
+// bare workload with and without the port. The apply reports all other errors.
+func isListedOutOfSight(ctx context.Context, c Cluster, key api.Key, port host.HostPort) bool {
+	cluster, canPlan := c.(planner)
+	if !canPlan {
+		return false
+	}
+
+	refuses := func(f api.Fields) bool {
+		edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: client.KeyTo(key), Fields: f}
+		_, err := cluster.Plan(ctx, &apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}})
+		return client.Is(err, api.Forbidden)
+	}
+	without := api.Fields{app + "image": api.Str("localhost/none"), app + "ports.p": api.Int(port.Pod)}
+	with := without.Clone()
+	with[app+"loopbackPorts.p"] = api.Int(port.Host)
+	return refuses(with) && !refuses(without)
 }
 
 // portHolders names who has ports of the machines, apart from the project's own at 127.0.0.1.
