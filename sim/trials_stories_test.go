@@ -141,6 +141,20 @@ func TestAFixReachesAnAppThatIsBrokenEverywhere(t *testing.T) {
 	}
 }
 
+// A pod without a machine has the least to lose, but could try nothing.
+func TestATrialSkipsAReplicaThatHasNoMachine(t *testing.T) {
+	s := newScenario(t, 3, appWith("replicas: 3, surge: 0, unavailable: 1, apart: app, "+plain))
+	first := s.pods("default")[0].Results["schedule"].Outputs.String("status.machine")
+	s.write(s.machines[0], patchOf(machineKey(first), "lifecycle.target", api.Str(api.TargetDrained)))
+	s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: s.pods("default")[0].Key})
+	s.hooks.brokenImage = specs.ImageGood
+	s.exitAll(1)
+
+	s.write(s.machines[0], imageEdit("localhost/hello:2"))
+	s.runFor(time.Minute)
+	s.wantRevisions("2 2 2")
+}
+
 func TestPodsBeginWithTheNewestRevisionAfterThereWereNone(t *testing.T) {
 	s := newScenario(t, 3, appWith(plain))
 	s.write(s.machines[0], patchOf(appKey, "spec.replicas", "0"))

@@ -1,10 +1,39 @@
 package volumes
 
 import (
+	"context"
 	"testing"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/client"
 )
+
+// homePeer has a volume on m1, whose step hold has a code.
+type homePeer struct {
+	apiv1connect.StarlingClient
+	holdCode string
+}
+
+func (p homePeer) Status(context.Context, *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
+	return &apiv1.StatusResponse{Objects: []*apiv1.ObjectState{{Steps: []*apiv1.StepStatus{{Step: "hold", Code: p.holdCode}}}}}, nil
+}
+
+func (homePeer) Get(context.Context, *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+	claim := api.Fields{"status.claims.m1.machine": `"m1"`, "status.claims.m1.term": "1"}
+	return &apiv1.GetResponse{Objects: []*apiv1.Object{{Status: claim}}}, nil
+}
+
+// A member can't list the data of other machines. Its copy is spare only if the home holds the volume.
+func TestAHomeThatHasLostItsDataHoldsNothing(t *testing.T) {
+	for code, want := range map[string]int{"": 1, api.VolumeLost: 0} {
+		held, err := HeldOn(t.Context(), &client.Client{StarlingClient: homePeer{holdCode: code}}, "m1")
+		if err != nil || len(held) != want {
+			t.Errorf("with the code %q, m1 holds %v, %v; want %d volumes", code, held, err, want)
+		}
+	}
+}
 
 func TestDataThatMayExistNowhereElseIsLeftBehind(t *testing.T) {
 	home := &apiv1.VolumeData{Machine: "m2", Role: "home"}
