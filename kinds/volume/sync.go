@@ -62,14 +62,17 @@ func oldPartners(volumes []State) (list []string) {
 }
 
 // keepsCopy reports whether a machine may keep the copy that it has. A synchronous one stays on a drained machine unless it can be
-// replaced. Until the home has confirmed a move, the volume may need that disk.
+// replaced. While the home is silent or has not confirmed a move, the volume may need that disk.
 func keepsCopy(g *group, machine string) bool {
 	if g.usable(machine, sparePatience) {
 		return !slices.Contains(g.refused(), machine)
 	}
 
 	isSync := slices.ContainsFunc(g.volumes, func(s State) bool { return s.Claim.Sync })
-	return isSync && !g.lasted(g.c.Member(machine), sparePatience) && !(g.self.Held() && g.canReplace(machine))
+	if !isSync || g.lasted(g.c.Member(machine), sparePatience) {
+		return false
+	}
+	return !g.self.Held() || !g.c.Member(g.self.Home()).Alive || !g.canReplace(machine)
 }
 
 func syncSteps() []lifecycle.Step {
@@ -114,7 +117,7 @@ func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.
 	noteSync(out, state, shutdown)
 	if len(partners) > 0 {
 		noteRoom(out, fullForCopy, partners[0], err)
-		noteRefusal(out, in, partners[0], state)
+		noteRefusal(out, in, attempt{machine: partners[0], failed: len(toAdd) > 0 && err != nil && state.Phase != "", partner: state.Partner})
 	}
 	if err == nil && state.Partner != "" {
 		return out, nil
@@ -138,7 +141,8 @@ const percentStep = 5
 // noteSync updates the outputs of the step copy. If the state is unknown, the copy remains the heir.
 func noteSync(out lifecycle.Outputs, state host.SyncState, shutdown string) {
 	if state.Phase != "" {
-		maps.DeleteFunc(out, func(path, _ string) bool { return path != fullForCopy && path != fieldRefused })
+		lasting := []string{fullForCopy, fieldRefused, fieldFailing}
+		maps.DeleteFunc(out, func(path, _ string) bool { return !slices.Contains(lasting, path) })
 		out[fieldSyncState] = api.Str(state.Phase)
 	}
 	switch state.Phase {

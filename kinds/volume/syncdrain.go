@@ -3,6 +3,7 @@ package volume
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -12,16 +13,21 @@ import (
 )
 
 // A drain moves a synchronous copy if another machine fits. DRBD connects only two disks, so the volume has one until the new copy has
-// caught up. Each machine therefore gets one attempt in a drain, and the copy returns to the drained machine if none succeeds.
+// caught up. So a machine that fails is not tried again, and the copy returns to the drained machine if none succeeds.
 
 const (
 	// fieldReplaced is the machine that had the synchronous copy, until its replacement is in sync.
 	fieldReplaced = "status.loops." + loopScheduler + ".replaced"
 	// fieldRefused lists the machines that could not take the copy of the drained machine.
 	fieldRefused = "status.loops." + loopVolume + ".refused"
+	// fieldFailing is since when the attempts to give one machine the copy have failed.
+	fieldFailing = "status.loops." + loopVolume + ".failing"
 	// derivedEvacuated is the result of [group.evacuated], if there is one.
 	derivedEvacuated = "evacuated"
 )
+
+// attemptPatience is how long the attempts with one machine may fail, if they do no harm.
+const attemptPatience = 30 * time.Second
 
 // CopyHolder returns the machine that keeps the copy of a synchronous volume, or whose copy is being replaced. Otherwise it returns "".
 func CopyHolder(o *lifecycle.Object) string {
@@ -49,7 +55,7 @@ func (s State) copyHolder() string {
 func MovesCopy(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) bool {
 	g := groupOf(c, pods, o)
 	holder := g.self.copyHolder()
-	if holder == "" || holder != g.evacuated() || !c.Member(g.self.Home()).Alive {
+	if holder == "" || holder != g.evacuated() {
 		return false
 	}
 	return g.self.Status.Has(fieldReplaced) || g.canReplace(holder)
@@ -80,19 +86,18 @@ func (g *group) isInSyncWithout(machine string) bool {
 	})
 }
 
-// canReplace reports whether another machine can get the synchronous copies that one has. A silent home may need those.
+// canReplace reports whether another machine can get the synchronous copies that one has.
 func (g *group) canReplace(machine string) bool {
-	home := g.self.Home()
-	if g.evacuated() == "" || !g.c.Member(home).Alive {
+	if g.evacuated() == "" {
 		return false
 	}
 
 	g.c.Follow(api.Key{Kind: "Pod"})
-	other, _ := g.essential().fit(Wish{Avoid: append(g.refused(), home, machine)})
+	other, _ := g.essential().fit(Wish{Avoid: append(g.refused(), g.self.Home(), machine)})
 	return other != ""
 }
 
-// refused returns the machines that have had their attempt. A volume with further copies may still use them.
+// refused returns the machines that have failed to take the copy. A volume with further copies may still use them.
 func (g *group) refused() (machines []string) {
 	if g.self.Fields.Int("spec.copies") > 1 || g.evacuated() == "" {
 		return nil
@@ -118,17 +123,39 @@ func (g *group) noteEvacuation(out lifecycle.Outputs) (why string) {
 	return why
 }
 
-// noteRefusal updates fieldRefused in the outputs of the step copy, after an attempt to give a machine the copy.
-func noteRefusal(out lifecycle.Outputs, in lifecycle.Inputs, machine string, state host.SyncState) {
+// attempt is a run of the step copy that should give a machine the copy.
+type attempt struct {
+	machine string
+	// failed is false if the machine has the copy, and if it was not asked.
+	failed bool
+	// partner is the machine that gets the writes afterwards, or "".
+	partner string
+}
+
+// noteRefusal updates fieldRefused and fieldFailing in the outputs of the step copy.
+func noteRefusal(out lifecycle.Outputs, in lifecycle.Inputs, a attempt) {
 	evacuated := in.Fields.String(derivedEvacuated)
 	if evacuated == "" {
 		delete(out, fieldRefused)
+	}
+	if evacuated == "" || a.partner == a.machine {
+		delete(out, fieldFailing)
+		return
+	}
+	if !a.failed {
 		return
 	}
 
-	refused := out.Strings(fieldRefused)
-	hasFailed := state.Phase != "" && state.Partner != machine
-	if hasFailed && machine != evacuated && !slices.Contains(refused, machine) {
-		out[fieldRefused] = api.List(append(refused, machine)...)
+	if !out.Has(fieldFailing) {
+		out[fieldFailing] = api.Time(in.Now)
+	}
+	isOverdue := in.Now.Sub(out.Time(fieldFailing)).Abs() >= attemptPatience
+	switch refused := out.Strings(fieldRefused); {
+	case a.machine == evacuated && isOverdue: // the volume is alone anyway, so the others get another chance
+		delete(out, fieldRefused)
+		delete(out, fieldFailing)
+	case a.machine != evacuated && (isOverdue || a.partner != evacuated): // attempts cost nothing while the old copy works
+		out[fieldRefused] = api.List(slices.Compact(append(refused, a.machine))...)
+		delete(out, fieldFailing)
 	}
 }

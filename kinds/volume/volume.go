@@ -75,7 +75,7 @@ func Fields(at string) []api.Field {
 				"dropped it, and then only one disk has them until a copy has caught up. After both machines have lost power, the volume " +
 				"waits for both. A change of this field stops the pods of all replicas for a while. After a move or a larger size, " +
 				"the copy has to catch up. A drain moves the copy if another machine fits, and waits until that has all blocks. " +
-				"Each machine gets one attempt, and if none succeeds, the drained one keeps the copy. " +
+				"If no machine takes it, the drained one keeps the copy. " +
 				"A disk that hangs causes a failover only if the peer's own data is on it. A machine keeps at most 256 such volumes and copies."},
 		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
 			Doc: "The time between two updates of the copies. Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
