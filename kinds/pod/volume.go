@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -170,10 +171,18 @@ func storage() lifecycle.Loop {
 	}
 }
 
-func awaitVolumes(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+// LongestStopWait bounds the time for which the stop of a pod waits for other pods, whatever their graces are.
+const LongestStopWait = maintenance.LongestStopWait
+
+func awaitVolumes(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	for _, name := range in.Fields.Keys("volumes") {
 		if in.Fields[api.Child("volumes", name)+".machine"] != in.Fields["status.machine"] {
-			return in.Previous, &lifecycle.Pending{Message: fmt.Sprintf("%s is not on %s yet", volume.Key(in.Key.Namespace, name), in.Fields.String("status.machine"))}
+			message := fmt.Sprintf("%s is not on %s yet", volume.Key(in.Key.Namespace, name), in.Fields.String("status.machine"))
+			wait := &lifecycle.Pending{Message: message}
+			if o, ok := peek(v, in.Key); ok { // the volume moves after the stop on the old machine
+				wait.Patience = maintenance.StopTime(v.Cluster(), o)
+			}
+			return in.Previous, wait
 		}
 		if old := in.Fields.String(api.Child("volumes", name) + ".leaving"); old != "" {
 			return in.Previous, &lifecycle.Pending{Message: fmt.Sprintf("%s is being deleted, and still uses %s", old, volume.Key(in.Key.Namespace, name))}

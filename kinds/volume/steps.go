@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 )
@@ -148,7 +149,7 @@ func keeper() lifecycle.Loop {
 		Requires: []string{StepHold},
 		After:    []string{"spread"},
 		Reads:    reads("status.copies", derivedUnused, derivedShutdown, derivedPartners, derivedEvacuated),
-		Outputs:  []string{"status.copied", fullForCopy, fieldEarly, fieldFirst, fieldLast, fieldSync, fieldRefused},
+		Outputs:  []string{"status.copied", fullForCopy, fieldEarly, fieldFirst, fieldLast, fieldSync, fieldRefused, fieldFailing},
 		Portable: []string{"status.copied", fieldEarly, fieldLast}, // a failover continues from one of these
 		Timeout:  long,
 		Next:     nextCopy,
@@ -281,11 +282,17 @@ func sendAhead(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle
 	return out, nil
 }
 
-func vacate(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if pods := in.Fields.Strings("running"); len(pods) > 0 {
-		return nil, &lifecycle.Pending{Message: "the last round of the move waits until " + pods[0] + " has stopped"}
+func vacate(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	pods := in.Fields.Strings("running")
+	if len(pods) == 0 {
+		return nil, nil
 	}
-	return nil, nil
+
+	wait := &lifecycle.Pending{Message: "the last round of the move waits until " + pods[0] + " has stopped"}
+	for _, user := range v.Cluster().Users(in.Key) {
+		wait.Patience = max(wait.Patience, maintenance.StopTime(v.Cluster(), user))
+	}
+	return nil, wait
 }
 
 func transfer(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {

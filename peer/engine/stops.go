@@ -21,8 +21,6 @@ const (
 	stopSlack = 10 * time.Second
 	// moveSlack replaces it in a drain, in which a pod may wait two minutes for its turn.
 	moveSlack = 3 * time.Minute
-	// longestStopWait bounds the wait of a pod, whatever the graces of the others are.
-	longestStopWait = 10 * time.Minute
 	// causeDelay is how much later than a loop's decision this machine may learn of the edit that caused it. They are in the logs
 	// of different machines.
 	causeDelay = time.Second
@@ -148,7 +146,7 @@ func (s *stops) wait(t *tracked) (w stopWait) {
 	var patience time.Duration
 	switch {
 	case w.awaited != nil:
-		patience = min(s.order(t, op).Patience(t.snap(), op.slack()), longestStopWait)
+		patience = min(s.order(t, op).Patience(t.snap(), op.slack()), podkind.LongestStopWait)
 	case op == (operation{}) && s.mayHaveToWait(t):
 		patience = causeDelay
 	default:
@@ -157,7 +155,7 @@ func (s *stops) wait(t *tracked) (w stopWait) {
 
 	now := s.e.turn.Now
 	kept, ok := t.queued[w.key()]
-	if !ok || kept.Sub(now) > longestStopWait { // a clock may be set back
+	if !ok || kept.Sub(now) > podkind.LongestStopWait { // a clock may be set back
 		kept = now.Add(patience)
 	}
 	w.until = kept

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
@@ -37,6 +38,24 @@ func Parked(pod *lifecycle.Object) bool { return pod.Results["schedule"].Outputs
 func Parks(c lifecycle.Cluster, machine string, pods ...*lifecycle.Object) bool {
 	m, ok := drained(c, machine)
 	return ok && !m.Fields.Bool(FieldEvict) && (slices.ContainsFunc(pods, Parked) || Supported(c))
+}
+
+// LongestStopWait bounds the time for which the stop of a pod waits for other pods.
+const LongestStopWait = 10 * time.Minute
+
+// StopTime returns how long the containers of a pod may take to end once they should, or 0 if it has none on a machine that is alive.
+// Its grace counts for its open requests, and again after the signal.
+func StopTime(c lifecycle.Cluster, pod *lifecycle.Object) time.Duration {
+	r := pod.Results["container"]
+	if r.Executor == "" || r.Phase == lifecycle.PhaseUndone || !c.Member(r.Executor).Alive {
+		return 0
+	}
+
+	d := 2 * pod.Fields.Duration("spec.stop.grace")
+	if Drained(c, r.Executor) {
+		d += LongestStopWait
+	}
+	return d
 }
 
 // Drained reports whether a machine has the target drained.
