@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"maps"
 	"time"
 
 	"starling.dev/starling/api"
@@ -33,6 +34,17 @@ type Pending struct {
 
 // Error returns the message.
 func (p *Pending) Error() string { return p.Message }
+
+// Remaining returns those of a managing step's outputs that remain when it is undone.
+func (s *Step) Remaining(out Outputs) Outputs {
+	if s.Keep != nil {
+		return s.Keep(out)
+	}
+
+	kept := out.Clone()
+	maps.DeleteFunc(kept, func(path, _ string) bool { return s.Kept == "" || !api.Below(path, s.Kept) })
+	return kept
+}
 
 // Owns is how an acting step returns its children: as its error, beside its outputs. It is not a
 // failure by itself.

@@ -155,6 +155,39 @@ func TestATrialSkipsAReplicaThatHasNoMachine(t *testing.T) {
 	s.wantRevisions("2 2 2")
 }
 
+func TestARejectedRevisionStaysRejectedOverAStop(t *testing.T) {
+	s := newScenario(t, 3, appWith("replicas: 3, "+plain))
+	s.write(s.machines[0], imageEdit(specs.ImageMissing))
+	s.runFor(4 * time.Minute)
+	s.wantRevisions("1 1 1")
+
+	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetStopped)))
+	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetReady)))
+	s.runFor(10 * time.Minute)
+	s.wantRevisions("1 1 1")
+}
+
+func TestATrialGoesOnAfterAStop(t *testing.T) {
+	s := newScenario(t, 3, appWith("replicas: 2, "+plain))
+	s.write(s.machines[0], imageEdit(specs.ImageMissing))
+	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetStopped)))
+	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetReady)))
+	s.wantRevisions("1 1 2")
+
+	s.write(s.machines[0], imageEdit("localhost/hello:2"))
+	s.wantRevisions("3 3")
+	s.wantConverged(true)
+}
+
+func TestAnEditDuringAStopAtRestStartsNoEarlierRevision(t *testing.T) {
+	s := newScenario(t, 3, appWith("replicas: 2, "+plain))
+	s.write(s.machines[0], imageEdit("localhost/hello:2"))
+	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetStopped)))
+	s.write(s.machines[0], imageEdit(specs.ImageMissing))
+	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetReady)))
+	s.wantRevisions("3 3")
+}
+
 func TestPodsBeginWithTheNewestRevisionAfterThereWereNone(t *testing.T) {
 	s := newScenario(t, 3, appWith(plain))
 	s.write(s.machines[0], patchOf(appKey, "spec.replicas", "0"))

@@ -69,7 +69,7 @@ func pods() lifecycle.Loop {
 				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed, fieldHalted.Path,
 				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck, fieldNext, fieldProofs,
 			},
-			Kept:     maintenance.FieldTies,
+			Keep:     keptOverStop,
 			Timeout:  10 * time.Minute, // without progress of any pod
 			Children: "Pod",
 			Manage:   managePods,

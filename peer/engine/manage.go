@@ -247,10 +247,8 @@ func (e *supervisor) disown(t *tracked, run lifecycle.Run) {
 	}
 
 	undone := crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads}
-	for path, value := range t.snap().Results[run.Step.Name].Outputs { // the order has no effect
-		if run.Step.Kept != "" && api.Below(path, run.Step.Kept) {
-			put(&undone.Outputs, path, value)
-		}
+	for path, value := range run.Step.Remaining(t.snap().Results[run.Step.Name].Outputs) { // the order has no effect
+		put(&undone.Outputs, path, value)
 	}
 	e.recorder.write(t, run.Step, undone)
 }
