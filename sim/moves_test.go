@@ -118,6 +118,25 @@ func TestADrainKeepsTheBoundsThatItsPlanNames(t *testing.T) {
 	}
 }
 
+// A peer that has just started may learn of a drain before it has heard from the drained machine.
+func TestAMomentOfSilenceLetsNoPodMoveOutOfTurn(t *testing.T) {
+	s := allOnFirst(t, appWith(plain))
+	m1, m2, m3 := s.machines[0], s.machines[1], s.machines[2]
+	s.net.block(map[int]bool{0: true}, false)
+	for m2.core.Cluster(nil).Member(m1.name).Alive || m3.core.Cluster(nil).Member(m1.name).Alive {
+		s.runFor(100 * time.Millisecond)
+	}
+
+	s.people.write(m2, "drain", drainOf(m1))
+	for end := s.now + 2*time.Second; s.now < end; s.runFor(10 * time.Millisecond) {
+		pods := m2.core.List("Pod")
+		hasMoved := pods[0].Object.Results["schedule"].Outputs.String("status.machine") != m1.name
+		if hasMoved && len(pods) == 1 {
+			t.Fatal("the only pod has moved without an additional one")
+		}
+	}
+}
+
 func TestADrainFinishesWithoutRoomForAnAdditionalPod(t *testing.T) {
 	s := newScenario(t, 3, appWith("replicas: 2, "+hostPort))
 	m := s.hosts()[0]

@@ -3,6 +3,7 @@ package pod
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/maintenance"
@@ -58,7 +59,7 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 		return t
 	}
 	parent, ok := deploymentOf(o, c)
-	if !ok || !givesTurns(parent) || !c.Member(machineOf(o)).Alive || !maintenance.Supported(c) {
+	if !ok || !givesTurns(parent) || isUnheard(c, machineOf(o)) || !maintenance.Supported(c) {
 		return t
 	}
 
@@ -67,6 +68,19 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 	t.displacement = machineOf(o) + " " + t.reason
 	t.needed, t.given = true, isPlan || text(held) == t.displacement
 	return t
+}
+
+// hearingTime is how long a peer that has just started may take to hear from the other machines.
+const hearingTime = 5 * time.Second
+
+// isUnheard reports whether a machine has been silent for so long that its pods need no turn to leave it.
+func isUnheard(c lifecycle.Cluster, machine string) bool {
+	m := c.Member(machine)
+	if due := m.Since.Add(hearingTime); !m.Alive && !m.Removed && c.Now().Before(due) {
+		c.WakeAt(due)
+		return false
+	}
+	return !m.Alive
 }
 
 // displacedFor returns the standing for which a pod should no longer run on its machine, or "".
