@@ -67,6 +67,10 @@ func afterFailure(s *lifecycle.Scene, o *lifecycle.Object, r *run) finding.Remed
 		}
 	}
 
+	if strings.Contains(r.message, neverStarted) {
+		return finding.Advise("Fix that cause.")
+	}
+
 	text := "Fix the cause; %s shows the output."
 	if r.exit == 0 && o.Fields.Has("spec.deadline") {
 		text = "If it only needs more time, raise spec.deadline; %s shows the output."

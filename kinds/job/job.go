@@ -187,7 +187,7 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 		case pod.Finished(child.Object, c):
 			_, code := pod.FailedExit(r.Outputs)
 			f[at+".state"], f[at+".exit"], f[at+".time"] = api.Str(podEnded), api.Int(code), api.Time(r.Finished)
-		case child.Trouble.Code != "" && len(r.Outputs) == 0:
+		case isStuck(child):
 			f[at+".state"] = api.Str(podStuck)
 		}
 	}
@@ -199,6 +199,11 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 		f["isolated"] = "true"
 	}
 	return f
+}
+
+// isStuck reports whether a pod fails before its containers have started.
+func isStuck(child lifecycle.ChildState) bool {
+	return child.Trouble.Code != "" && len(child.Object.Results["container"].Outputs) == 0
 }
 
 // misdated reports whether the next time comes from a clock that was far ahead.

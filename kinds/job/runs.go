@@ -254,8 +254,27 @@ func (d *decision) judge(r *run) {
 	if done == f.Int("spec.completions") {
 		r.state = Succeeded
 	} else if f.Has("spec.deadline") && d.reached(r.started.Add(f.Duration("spec.deadline"))) {
-		r.state, r.message = Failed, "it did not finish within its deadline of "+f.String("spec.deadline")
+		r.state, r.message = Failed, "it did not finish within its deadline of "+f.String("spec.deadline")+d.describeHoldUp(r)
 	}
+}
+
+// neverStarted introduces, in the message of a run, the reason for which a pod has not started.
+const neverStarted = " never started: "
+
+// describeHoldUp returns a clause about a pod of a run that can't start, or "". The deadline deletes that pod.
+func (d *decision) describeHoldUp(r *run) string {
+	c := d.view.Cluster()
+	o, known := c.Object(d.in.Key)
+	if !known {
+		return ""
+	}
+
+	for _, child := range c.Children(o, loop) {
+		if r.owns(child.Object) && isStuck(child) {
+			return fmt.Sprintf("; %s%s%.300s", child.Object.Key, neverStarted, child.Trouble.Message)
+		}
+	}
+	return ""
 }
 
 // describeFailure returns the message of a run whose pod has failed.
@@ -299,12 +318,21 @@ func (d *decision) proceed() {
 		if closed++; closed > keptRuns && !d.has(r.name, podActive, podStuck, podLeaving) {
 			d.runs = slices.Delete(d.runs, i, i+1)
 		}
+		if d.awaitsRecord(r) {
+			continue
+		}
 		for _, t := range d.pods[r.name] {
 			if closed > keptRuns || d.state(t) != podEnded {
 				d.children = append(d.children, lifecycle.Child{Key: d.key(t), Delete: true, Note: "its run is over"})
 			}
 		}
 	}
+}
+
+// awaitsRecord reports whether the message of a run has a cause that would vanish with its pod. The engine discards the outputs of a
+// decision that deletes pods, so that waits for the next one.
+func (d *decision) awaitsRecord(r *run) bool {
+	return strings.Contains(r.message, neverStarted) && d.in.Previous.String(api.Child("status.runs", r.name)+".message") != r.message
 }
 
 // startPods creates the pods that are due. A pod that can't start gets the current spec.
