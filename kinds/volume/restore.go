@@ -142,11 +142,23 @@ func deriveWaits(c lifecycle.Cluster, s State, derived api.Fields) {
 		return
 	}
 	for _, key := range r.Workloads {
-		if o, exists := c.Object(key); exists && !hasHalted(o, r.ID) {
-			derived["next.awaits"] = api.Str(key.String())
-			return
+		o, exists := c.Object(key)
+		if !exists || hasHalted(o, r.ID) {
+			continue
 		}
+
+		derived["next.awaits"] = api.Str(key.String())
+		if !o.Deleted && !takesPart(o, r.ID) {
+			derived["next.replaced"] = "true"
+		}
+		return
 	}
+}
+
+// takesPart reports whether a workload knows of a restore. One that was deleted and made again does not.
+func takesPart(o *lifecycle.Object, id string) bool {
+	parts := o.Fields.Strings(FieldRestore)
+	return len(parts) > 0 && parts[0] == id
 }
 
 // haltPatience is how long the pods may take to stop for a restore, before that counts as a failure. The restore goes on waiting.
@@ -157,6 +169,10 @@ func awaitHalt(in lifecycle.Inputs) error {
 	switch cancel := "`peer volume cancel " + in.Key.String() + "`"; {
 	case in.Fields.Has("next.lapsed"):
 		message := "it has moved while a rollback with data was requested; end that with " + cancel + ", and roll back again"
+		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
+	case in.Fields.Has("next.replaced"):
+		const format = "%s has been replaced since a rollback with data was requested, and will not stop for it; end that with %s"
+		message := fmt.Sprintf(format, in.Fields.String("next.awaits"), cancel)
 		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
 	case in.Fields.Has("next.awaits"):
 		const format = "its data is restored once the pods of %s have stopped; %s cancels that"
@@ -178,7 +194,5 @@ func hasHalted(o *lifecycle.Object, id string) bool {
 	if o.Deleted {
 		return idle
 	}
-
-	parts := o.Fields.Strings(FieldRestore)
-	return len(parts) > 0 && parts[0] == id && (idle || result.Outputs.String(Halted(runner.loop)) == id)
+	return takesPart(o, id) && (idle || result.Outputs.String(Halted(runner.loop)) == id)
 }

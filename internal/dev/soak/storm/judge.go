@@ -123,6 +123,19 @@ func (j *judge) tidy(ctx context.Context) error {
 			err = errors.New("the operator has just resumed a machine")
 		}
 	}
+	return errors.Join(err, j.cancelRestores(ctx))
+}
+
+// cancelRestores ends each rollback with data that says it can't go on, as after its app was deleted and made again.
+func (j *judge) cancelRestores(ctx context.Context) error {
+	status, err := j.clients[1].Status(ctx, &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Volume"}})
+	for _, state := range status.GetObjects() {
+		isStuck := func(s *apiv1.StepStatus) bool { return s.GetCode() == api.VolumeRestoring }
+		if slices.ContainsFunc(state.GetSteps(), isStuck) {
+			j.command(1, "", "volume", "cancel", state.GetObject().GetKey().GetName())
+			err = errors.New("the operator has just cancelled a rollback with data")
+		}
+	}
 	return err
 }
 
