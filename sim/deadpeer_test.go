@@ -31,6 +31,7 @@ func TestAVolumeWaitsForADeadPeer(t *testing.T) {
 	s, home := withDeadPeer(t)
 	s.wantFailoversAfter(volume.PeerPatience, 0)
 	says(t, s.why(s.other(home), "volume/data"), "still answers", "would lose writes", "peer volume recover")
+	says(t, s.why(s.other(home), "deployment/app"), "waits up to", "peer volume recover volume/data")
 
 	home.start()
 	s.wantPodsOn(1, home)

@@ -37,7 +37,7 @@ func (s Session) Balance(ctx context.Context, planOnly bool) error {
 			if planOnly {
 				break
 			}
-			if err := s.move(ctx, p.GetKey(), to, req); err != nil {
+			if err := s.move(ctx, p, to, req); err != nil {
 				return err
 			}
 			break
@@ -71,7 +71,8 @@ func emptier(p *apiv1.Object, pods []*apiv1.Object, machines []*apiv1.MachineInf
 // moveTime limits how long a moved pod may take to be ready.
 const moveTime = 10 * time.Minute
 
-func (s Session) move(ctx context.Context, key *apiv1.Key, to string, req *apiv1.ApplyRequest) (err error) {
+func (s Session) move(ctx context.Context, p *apiv1.Object, to string, req *apiv1.ApplyRequest) (err error) {
+	key := p.GetKey()
 	if _, err := s.Peer.Apply(ctx, req); err != nil {
 		return err
 	}
@@ -79,12 +80,26 @@ func (s Session) move(ctx context.Context, key *apiv1.Key, to string, req *apiv1
 		_, failed := s.Peer.Apply(context.WithoutCancel(ctx), s.patch("balanced", key, nil, pod.FieldPrefer))
 		err = cmp.Or(err, failed)
 	}()
-	for end := time.Now().Add(moveTime); time.Now().Before(end) && wake.After(ctx, poll); {
+	for waited := time.Duration(0); waited < moveTime && wake.After(ctx, poll); waited += poll {
 		if ended, err := s.moveEnded(ctx, key, to); err != nil || ended {
 			return err
 		}
+		if waited == sayAfter {
+			s.sayWhatHoldsUp(ctx, p)
+		}
 	}
 	return fmt.Errorf("%s is not ready on %s, so no further pod was moved; see `peer why %[1]s`", client.KeyOf(key), to)
+}
+
+// sayWhatHoldsUp prints the state of a moving pod's parent, which gives the turns. The next poll reports a lost peer.
+func (s Session) sayWhatHoldsUp(ctx context.Context, p *apiv1.Object) {
+	key := p.GetKey()
+	if owner, err := kinds.Catalog().KeyFromString(api.Fields(p.GetFields()).String("spec.parent.object")); err == nil {
+		key = client.KeyTo(owner)
+	}
+
+	why, _ := s.Peer.Why(ctx, &apiv1.WhyRequest{Key: key})
+	s.Say("waiting until %s has moved: %s", client.KeyOf(p.GetKey()), why.GetSentence())
 }
 
 // moveEnded reports whether a pod is ready on a machine, or stays where it is. Its parent is not at rest while it waits for its turn.

@@ -171,8 +171,7 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 
 	switch {
 	case HasVolumes(spec) && volumesMayFailOver(s.Cluster, of.Object):
-		f.Sentence += "; it will follow its volumes if they fail over after their grace"
-		f.Remedy = finding.Advise("Wait, or bring %s back. `peer why` of a volume says what its failover waits for.", machine)
+		return followingVolumes(s, of, f)
 	case HasVolumes(spec):
 		f.Sentence += "; it stays with its volumes"
 		f.Remedy = finding.Advise("Bring %s back. If it is lost, `peer why` of a volume says how to continue.", machine)
@@ -193,6 +192,24 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	default:
 		f.Sentence, f.Remedy = f.Sentence+"; it is being replaced", finding.Remedy{}
 	}
+	return f
+}
+
+// followingVolumes adds what a pod on a silent machine waits for, if its volumes may fail over.
+func followingVolumes(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) finding.Finding {
+	for _, key := range volumeKeys(of.Object) {
+		o, exists := s.Cluster.Object(key)
+		if !exists {
+			continue
+		}
+		if clause, remedy := volume.PeerWait(s, volume.In(s.Cluster, o)); clause != "" {
+			f.Sentence, f.Remedy = f.Sentence+"; "+clause, remedy
+			return f
+		}
+	}
+
+	f.Sentence += "; it will follow its volumes if they fail over after their grace"
+	f.Remedy = finding.Advise("Wait, or bring %s back. `peer why` of a volume says what its failover waits for.", of.Eval.Silent)
 	return f
 }
 

@@ -72,9 +72,11 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		}
 		list = append(list, f)
 	}
-	if of.Eval.Verdict != lifecycle.Converged && of.Eval.Silent == "" && Entry(o, of.Graph).Outdated {
+	from := Vacates(o)
+	isHeard := of.Eval.Silent == "" && (from == "" || s.Cluster.Member(from).Alive)
+	if of.Eval.Verdict != lifecycle.Converged && isHeard && Entry(o, of.Graph).Outdated {
 		how := "with its earlier spec"
-		if from := Vacates(o); from != "" {
+		if from != "" {
 			how = "on " + from
 		}
 		list = append(list, finding.Finding{

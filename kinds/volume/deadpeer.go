@@ -1,8 +1,10 @@
 package volume
 
 import (
+	"fmt"
 	"time"
 
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -35,6 +37,19 @@ func (s State) patienceEnd(home lifecycle.Member) time.Time {
 // LosesWrites reports whether a failover of a volume may lose writes. After a shutdown, only the last copy is an heir.
 func LosesWrites(c lifecycle.Cluster, s State) bool {
 	return !s.Claim.Sync && shutdownOf(c, s).ID == 0
+}
+
+// PeerWait returns a clause about a volume that waits for the peer of its home, and the remedy. The clause is "" if it does not wait.
+func PeerWait(scene *lifecycle.Scene, s State) (clause string, remedy finding.Remedy) {
+	if !awaitsPeer(scene.Cluster, s) {
+		return "", remedy
+	}
+
+	home := s.Claim.Machine
+	left := s.patienceEnd(scene.Cluster.Member(home)).Sub(scene.Now).Round(time.Second)
+	clause = fmt.Sprintf("the kernel of %s still answers and a failover would lose writes, so it waits up to %s more for that peer", home, left)
+	return clause, finding.Advise("Start the peer of %s. To give up the writes since the last copy now, use `peer volume recover %s` "+
+		"with the newest copy in `peer volume ls`.", home, s.Key)
 }
 
 // awaitsPeer reports whether a volume waits for the peer of its home, and asks to be woken when that may end.

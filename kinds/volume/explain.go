@@ -266,11 +266,8 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		}
 	}
 	for _, other := range g.volumes {
-		if other.Home() == home && awaitsPeer(s.Cluster, other) {
-			left := other.patienceEnd(s.Cluster.Member(home)).Sub(s.Now).Round(time.Second)
-			return fmt.Sprintf("the kernel of %s still answers and a failover would lose writes, so it waits up to %s more for that peer",
-					home, left),
-				finding.Advise("Start the peer of %s. To give up the writes since the last copy now, use `peer volume recover`.", home)
+		if why, remedy := PeerWait(s, other); other.Home() == home && why != "" {
+			return why, remedy
 		}
 	}
 	for _, other := range g.volumes {

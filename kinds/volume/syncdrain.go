@@ -13,7 +13,7 @@ import (
 )
 
 // A drain moves a synchronous copy if another machine fits. DRBD connects only two disks, so the volume has one until the new copy has
-// caught up. So a machine that fails is not tried again, and the copy returns to the drained machine if none succeeds.
+// caught up. So a machine that fails is not retried, and the copy returns to the drained machine if none succeeds.
 
 const (
 	// fieldReplaced is the machine that had the synchronous copy, until its replacement is in sync.

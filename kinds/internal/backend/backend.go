@@ -79,6 +79,9 @@ func (p Pods) Serving(s *lifecycle.Scene) Pods {
 		}
 
 		current, graph := seen.Object, seen.Graph
+		if old := pod.Vacates(current); old != "" && !s.Cluster.Member(old).Alive { // its results are those of a silent machine
+			return true
+		}
 		return !s.Memo(memoKey(current), func() any { return accepts(current, graph) }).(bool)
 	})
 }
