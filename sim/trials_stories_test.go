@@ -179,13 +179,19 @@ func TestATrialGoesOnAfterAStop(t *testing.T) {
 	s.wantConverged(true)
 }
 
-func TestAnEditDuringAStopAtRestStartsNoEarlierRevision(t *testing.T) {
-	s := newScenario(t, 3, appWith("replicas: 2, "+plain))
-	s.write(s.machines[0], imageEdit("localhost/hello:2"))
-	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetStopped)))
-	s.write(s.machines[0], imageEdit(specs.ImageMissing))
-	s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetReady)))
-	s.wantRevisions("3 3")
+// The data may have been migrated or restored meanwhile.
+func TestAnEditDuringAStopStartsNoEarlierRevision(t *testing.T) {
+	for _, second := range []string{"localhost/hello:2", specs.ImageCrash} {
+		s := newScenario(t, 3, appWith("replicas: 2, "+plain))
+		s.write(s.machines[0], imageEdit(second))
+		s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetStopped)))
+		s.write(s.machines[0], imageEdit(specs.ImageMissing))
+		s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetReady)))
+		s.wantRevisions("3 3")
+
+		s.runFor(5 * time.Minute)
+		s.wantRevisions("3 3")
+	}
 }
 
 func TestPodsBeginWithTheNewestRevisionAfterThereWereNone(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 // derive adds the fields that a deployment reads: the revisions between which it rolls out, and the
 // revision and the state of each slot's pod.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
+	o = withoutSupersededTrial(o)
 	fields := api.Fields{"revisions.newest": api.Int(int64(o.Revisions.Newest))}
 	children := slices.DeleteFunc(v.Children(o, LoopDeployment), func(c lifecycle.ChildState) bool { return pod.Abandoned(c.Object, v) })
 	good := lastGood(o, children)

@@ -67,7 +67,7 @@ func pods() lifecycle.Loop {
 			Outputs: []string{
 				"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial",
 				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed, fieldHalted.Path,
-				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck, fieldNext, fieldProofs,
+				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck, fieldNext, fieldProofs, fieldSuspended,
 			},
 			Keep:     keptOverStop,
 			Timeout:  10 * time.Minute, // without progress of any pod
@@ -115,6 +115,7 @@ type deployment struct {
 
 // managePods decides which pods should exist, within the bounds of the rollout.
 func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
+	in.Previous = unlessSuperseded(in.Previous, in.Fields.Int("revisions.newest"))
 	d := newDeployment(in)
 	if in.Fields.Has(volume.DerivedRestore) {
 		return d.halt()

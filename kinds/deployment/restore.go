@@ -21,7 +21,7 @@ func deriveRestore(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields) 
 	}
 }
 
-// halt deletes all pods for a restore. Unlike the target stopped, it keeps the digests of the revisions.
+// halt deletes all pods for a restore. Unlike a stop at rest, it keeps the digests of the revisions.
 func (d *deployment) halt() (lifecycle.Outputs, []lifecycle.Child, error) {
 	var children []lifecycle.Child
 	for _, s := range d.slots {

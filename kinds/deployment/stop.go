@@ -10,19 +10,55 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// keptOverStop implements [lifecycle.Step.Keep]. A deployment at rest starts afresh, so a person can stop it to keep two revisions
-// apart. One whose trial has failed or has not ended remembers that, or its start would give all pods the revision on trial.
+// A deployment that is stopped during a rollout, or after a failed one, remembers its trial. Its start would otherwise give all pods the
+// revision on trial. Any other one starts afresh. So does one that gets a new revision meanwhile: a person may stop a deployment to keep
+// two revisions apart, and a rollback with data must not start a later one.
+
+// fieldSuspended marks the outputs of a trial that a stop has kept.
+const fieldSuspended = "status.loops." + LoopDeployment + ".suspended"
+
+// keptOverStop implements [lifecycle.Step.Keep].
 func keptOverStop(out lifecycle.Outputs) lifecycle.Outputs {
-	groups := []string{maintenance.FieldTies}
 	trial := out.Sub("status.trial")
-	if trial.Has("failure") || (trial.Int("passed") > 0 && !proven(trial)) {
-		groups = append(groups, "status.newest", "status.trial", fieldFailed, fieldProofs, fieldExempt, digests.Path(LoopDeployment))
+	isRollingOut := trial.Int("passed") > 0 && !proven(trial)
+	if !isRollingOut && !trial.Has("failure") {
+		return only(out, maintenance.FieldTies)
 	}
 
-	kept := out.Clone()
-	maps.DeleteFunc(kept, func(path, _ string) bool {
-		return !slices.ContainsFunc(groups, func(group string) bool { return path == group || api.Below(path, group) })
-	})
+	images := digests.Path(LoopDeployment)
+	kept := only(out, maintenance.FieldTies, "status.newest", "status.trial", fieldFailed, fieldProofs, fieldExempt, images)
 	delete(kept, "status.trial.deadline") // the next pods get their own time
+	kept[fieldSuspended] = "true"
 	return kept
+}
+
+// unlessSuperseded returns the outputs without a suspended trial, if the deployment has got another revision since its stop.
+func unlessSuperseded(out lifecycle.Outputs, newest int64) lifecycle.Outputs {
+	if out.Has(fieldSuspended) && out.Int("status.newest") != newest {
+		return only(out, maintenance.FieldTies)
+	}
+	return out
+}
+
+// withoutSupersededTrial applies [unlessSuperseded] to a deployment.
+func withoutSupersededTrial(o *lifecycle.Object) *lifecycle.Object {
+	result := o.Results[StepPods]
+	if !result.Outputs.Has(fieldSuspended) {
+		return o
+	}
+
+	result.Outputs = unlessSuperseded(result.Outputs, int64(o.Revisions.Newest))
+	fresh := *o
+	fresh.Results = maps.Clone(o.Results)
+	fresh.Results[StepPods] = result
+	return &fresh
+}
+
+// only returns the outputs at or below some paths.
+func only(out lifecycle.Outputs, paths ...string) lifecycle.Outputs {
+	selected := out.Clone()
+	maps.DeleteFunc(selected, func(path, _ string) bool {
+		return !slices.ContainsFunc(paths, func(wanted string) bool { return path == wanted || api.Below(path, wanted) })
+	})
+	return selected
 }
