@@ -201,11 +201,6 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	return f
 }
 
-// isStuck reports whether a pod fails before its containers have started.
-func isStuck(child lifecycle.ChildState) bool {
-	return child.Trouble.Code != "" && len(child.Object.Results["container"].Outputs) == 0
-}
-
 // misdated reports whether the next time comes from a clock that was far ahead.
 func misdated(s schedule.Schedule, next, now time.Time) bool {
 	return next.After(s.Next(now.Add(time.Hour)))

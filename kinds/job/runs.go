@@ -258,25 +258,6 @@ func (d *decision) judge(r *run) {
 	}
 }
 
-// neverStarted introduces, in the message of a run, the reason for which a pod has not started.
-const neverStarted = " never started: "
-
-// describeHoldUp returns a clause about a pod of a run that can't start, or "". The deadline deletes that pod.
-func (d *decision) describeHoldUp(r *run) string {
-	c := d.view.Cluster()
-	o, known := c.Object(d.in.Key)
-	if !known {
-		return ""
-	}
-
-	for _, child := range c.Children(o, loop) {
-		if r.owns(child.Object) && isStuck(child) {
-			return fmt.Sprintf("; %s%s%.300s", child.Object.Key, neverStarted, child.Trouble.Message)
-		}
-	}
-	return ""
-}
-
 // describeFailure returns the message of a run whose pod has failed.
 func (d *decision) describeFailure(key api.Key, exit int64) string {
 	if exit == pod.ExitUnknown {
@@ -319,6 +300,7 @@ func (d *decision) proceed() {
 			d.runs = slices.Delete(d.runs, i, i+1)
 		}
 		if d.awaitsRecord(r) {
+			d.reached(d.now.Add(time.Second)) // asks for the next decision
 			continue
 		}
 		for _, t := range d.pods[r.name] {
@@ -327,12 +309,6 @@ func (d *decision) proceed() {
 			}
 		}
 	}
-}
-
-// awaitsRecord reports whether the message of a run has a cause that would vanish with its pod. The engine discards the outputs of a
-// decision that deletes pods, so that waits for the next one.
-func (d *decision) awaitsRecord(r *run) bool {
-	return strings.Contains(r.message, neverStarted) && d.in.Previous.String(api.Child("status.runs", r.name)+".message") != r.message
 }
 
 // startPods creates the pods that are due. A pod that can't start gets the current spec.
