@@ -85,3 +85,17 @@ func TestSyncDoesNotStayAloneIfItsDrainedCopyBreaksLater(t *testing.T) {
 			state, s.third().name, s.why(s.home, s.volume().Key.String()))
 	}
 }
+
+func TestSyncReturnsToItsDrainedCopyIfTheNewOneKeepsDisconnecting(t *testing.T) {
+	s := withMovingCopy(t)
+	isThird := func() bool { return volume.Partner(s.volume()) == s.third().name }
+	for range 3 {
+		s.until(10*time.Millisecond, isThird)
+		s.pairs.cut[s.third()] = s.now + time.Hour
+		s.until(10*time.Millisecond, func() bool { return !isThird() })
+		delete(s.pairs.cut, s.third())
+	}
+
+	s.pairs.network.BlockTime = pairsTick
+	s.wantPair(s.home, s.spare)
+}

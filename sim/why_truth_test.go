@@ -30,6 +30,15 @@ func TestARunThatMeetsItsDeadlineSaysWhyItNeverStarted(t *testing.T) {
 	}
 }
 
+func TestADeadlineThatAnEditBringsEndsAStuckRun(t *testing.T) {
+	s := newScenario(t, 3, `{kind: Job, name: j, spec: {containers: {app: {image: "localhost/missing:1"}}}}`)
+	s.runFor(10 * time.Minute)
+	s.apply(s.machines[0], "{kind: Job, name: j, spec: {deadline: 5m, "+plain+"}}")
+	if len(s.hosts()) != 1 {
+		t.Errorf("the next run has not started:\n%s", s.why(s.machines[0], "job/j"))
+	}
+}
+
 func TestARestoreSaysThatItCannotGoOnOnceItsAppWasMadeAgain(t *testing.T) {
 	s := newShop(t, 1)
 	app, at := api.Key{Kind: "Deployment", Namespace: "default", Name: "app"}, s.machines[0]
@@ -41,5 +50,5 @@ func TestARestoreSaysThatItCannotGoOnOnceItsAppWasMadeAgain(t *testing.T) {
 
 	away.start()
 	s.runFor(time.Minute)
-	says(t, s.why(at, "volume/db-0-data"), "blocked", "deployment/app has been replaced", "peer volume cancel")
+	says(t, s.why(at, "volume/db-0-data"), "blocked", "deployment/app no longer takes part", "peer volume cancel")
 }

@@ -47,7 +47,8 @@ func PeerWait(scene *lifecycle.Scene, s State) (clause string, remedy finding.Re
 
 	home := s.Claim.Machine
 	left := s.patienceEnd(scene.Cluster.Member(home)).Sub(scene.Now).Round(time.Second)
-	clause = fmt.Sprintf("the kernel of %s still answers and a failover would lose writes, so it waits up to %s more for that peer", home, left)
+	const format = "the kernel of %s still answers and a failover would lose writes, so it waits up to %s more for that peer"
+	clause = fmt.Sprintf(format, home, left)
 	return clause, finding.Advise("Start the peer of %s. To give up the writes since the last copy now, use `peer volume recover %s` "+
 		"with the newest copy in `peer volume ls`.", home, s.Key)
 }

@@ -171,7 +171,7 @@ func awaitHalt(in lifecycle.Inputs) error {
 		message := "it has moved while a rollback with data was requested; end that with " + cancel + ", and roll back again"
 		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
 	case in.Fields.Has("next.replaced"):
-		const format = "%s has been replaced since a rollback with data was requested, and will not stop for it; end that with %s"
+		const format = "%s no longer takes part in its rollback with data, as after it was deleted and made again; end that with %s"
 		message := fmt.Sprintf(format, in.Fields.String("next.awaits"), cancel)
 		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
 	case in.Fields.Has("next.awaits"):

@@ -149,7 +149,7 @@ func keeper() lifecycle.Loop {
 		Requires: []string{StepHold},
 		After:    []string{"spread"},
 		Reads:    reads("status.copies", derivedUnused, derivedShutdown, derivedPartners, derivedEvacuated),
-		Outputs:  []string{"status.copied", fullForCopy, fieldEarly, fieldFirst, fieldLast, fieldSync, fieldRefused, fieldFailing},
+		Outputs:  []string{"status.copied", fullForCopy, fieldEarly, fieldFirst, fieldLast, fieldSync, fieldRefused, fieldFailing, fieldDrops},
 		Portable: []string{"status.copied", fieldEarly, fieldLast}, // a failover continues from one of these
 		Timeout:  long,
 		Next:     nextCopy,

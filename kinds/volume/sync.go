@@ -117,7 +117,11 @@ func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.
 	noteSync(out, state, shutdown)
 	if len(partners) > 0 {
 		noteRoom(out, fullForCopy, partners[0], err)
-		noteRefusal(out, in, attempt{machine: partners[0], failed: len(toAdd) > 0 && err != nil && state.Phase != "", partner: state.Partner})
+		noteRefusal(out, in, attempt{
+			machine: partners[0], partner: state.Partner,
+			failed:  len(toAdd) > 0 && err != nil && state.Phase != "",
+			dropped: in.Previous.String(fieldSyncMachine) == partners[0] && state.Phase == host.SyncAlone,
+		})
 	}
 	if err == nil && state.Partner != "" {
 		return out, nil
@@ -141,7 +145,7 @@ const percentStep = 5
 // noteSync updates the outputs of the step copy. If the state is unknown, the copy remains the heir.
 func noteSync(out lifecycle.Outputs, state host.SyncState, shutdown string) {
 	if state.Phase != "" {
-		lasting := []string{fullForCopy, fieldRefused, fieldFailing}
+		lasting := []string{fullForCopy, fieldRefused, fieldFailing, fieldDrops}
 		maps.DeleteFunc(out, func(path, _ string) bool { return !slices.Contains(lasting, path) })
 		out[fieldSyncState] = api.Str(state.Phase)
 	}

@@ -22,12 +22,18 @@ const (
 	fieldRefused = "status.loops." + loopVolume + ".refused"
 	// fieldFailing is since when the attempts to give one machine the copy have failed.
 	fieldFailing = "status.loops." + loopVolume + ".failing"
+	// fieldDrops counts how often the new machine has lost its connection while it was catching up.
+	fieldDrops = "status.loops." + loopVolume + ".drops"
 	// derivedEvacuated is the result of [group.evacuated], if there is one.
 	derivedEvacuated = "evacuated"
 )
 
-// attemptPatience is how long the attempts with one machine may fail, if they do no harm.
-const attemptPatience = 30 * time.Second
+const (
+	// attemptPatience is how long the attempts with one machine may fail, if they do no harm.
+	attemptPatience = 30 * time.Second
+	// maxDrops is more than one, since a reboot of the home ends the connection too.
+	maxDrops = 3
+)
 
 // CopyHolder returns the machine that keeps the copy of a synchronous volume, or whose copy is being replaced. Otherwise it returns "".
 func CopyHolder(o *lifecycle.Object) string {
@@ -59,6 +65,12 @@ func MovesCopy(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) bool {
 		return false
 	}
 	return g.self.Status.Has(fieldReplaced) || g.canReplace(holder)
+}
+
+// CopyCatchesUp reports whether the copy of a synchronous volume gets its blocks from a home that is alive.
+func CopyCatchesUp(c lifecycle.Cluster, o *lifecycle.Object) bool {
+	s := In(c, o)
+	return s.Status.String(fieldSyncState) == host.SyncCatchingUp && c.Member(s.Home()).Alive
 }
 
 // evacuated returns the machine whose synchronous copies should move or are moving, or "". Peers of 0.3.0 move none.
@@ -128,21 +140,27 @@ type attempt struct {
 	machine string
 	// failed is false if the machine has the copy, and if it was not asked.
 	failed bool
+	// dropped is true if it was connected, and no longer is.
+	dropped bool
 	// partner is the machine that gets the writes afterwards, or "".
 	partner string
 }
 
-// noteRefusal updates fieldRefused and fieldFailing in the outputs of the step copy.
+// noteRefusal updates fieldRefused, fieldFailing and fieldDrops in the outputs of the step copy.
 func noteRefusal(out lifecycle.Outputs, in lifecycle.Inputs, a attempt) {
 	evacuated := in.Fields.String(derivedEvacuated)
 	if evacuated == "" {
 		delete(out, fieldRefused)
+		delete(out, fieldDrops)
 	}
 	if evacuated == "" || a.partner == a.machine {
 		delete(out, fieldFailing)
 		return
 	}
-	if !a.failed {
+	if a.dropped && a.machine != evacuated {
+		out[fieldDrops] = api.Int(out.Int(fieldDrops) + 1)
+	}
+	if !a.failed && out.Int(fieldDrops) < maxDrops {
 		return
 	}
 
@@ -156,6 +174,7 @@ func noteRefusal(out lifecycle.Outputs, in lifecycle.Inputs, a attempt) {
 		delete(out, fieldFailing)
 	case a.machine != evacuated && (isOverdue || a.partner != evacuated): // attempts cost nothing while the old copy works
 		out[fieldRefused] = api.List(slices.Compact(append(refused, a.machine))...)
+		delete(out, fieldDrops)
 		delete(out, fieldFailing)
 	}
 }

@@ -32,6 +32,8 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 		}
 		if pod.kind.Table.HasContainers {
 			count++
+		} else if pod.placed != t.ref.Name && volume.CopyCatchesUp(&view{e: e}, pod.snap()) {
+			v = lifecycle.Progressing // the drain does not wait for its other steps, such as a backup
 		}
 		if order[v] > order[verdict] {
 			worst, verdict = pod, v
