@@ -67,10 +67,11 @@ func MovesCopy(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) bool {
 	return g.self.Status.Has(fieldReplaced) || g.canReplace(holder)
 }
 
-// CopyCatchesUp reports whether the copy of a synchronous volume gets its blocks from a home that is alive.
+// CopyCatchesUp reports whether the copy of a synchronous volume gets its blocks from a home that works. Otherwise its state is stale.
 func CopyCatchesUp(c lifecycle.Cluster, o *lifecycle.Object) bool {
-	s := In(c, o)
-	return s.Status.String(fieldSyncState) == host.SyncCatchingUp && c.Member(s.Home()).Alive
+	s, hold := In(c, o), o.Results[StepHold]
+	homeWorks := hold.Phase == lifecycle.PhaseDone && hold.Executor == s.Home() && c.Member(s.Home()).Alive
+	return homeWorks && s.Status.String(fieldSyncState) == host.SyncCatchingUp
 }
 
 // evacuated returns the machine whose synchronous copies should move or are moving, or "". Peers of 0.3.0 move none.
