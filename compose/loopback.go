@@ -99,7 +99,7 @@ func (p *Project) yieldLoopbackPorts(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// planner is a [Cluster] that says what it would do with edits.
+// planner is a [Cluster] that can plan edits without applying them.
 type planner interface {
 	Plan(context.Context, *apiv1.ApplyRequest) (*apiv1.PlanResponse, error)
 }

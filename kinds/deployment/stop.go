@@ -11,8 +11,8 @@ import (
 )
 
 // A deployment that is stopped during a rollout, or after a failed one, remembers its trial. Its start would otherwise give all pods the
-// revision on trial. Any other one starts afresh. So does one that gets a new revision meanwhile: a person may stop a deployment to keep
-// two revisions apart, and a rollback with data must not start a later one.
+// revision on trial. A new revision during the stop ends that: a person may stop a deployment to keep two revisions apart, and after a
+// rollback with data, only the restored revision may run.
 
 // fieldSuspended marks the outputs of a trial that a stop has kept.
 const fieldSuspended = "status.loops." + LoopDeployment + ".suspended"

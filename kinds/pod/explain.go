@@ -195,7 +195,7 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	return f
 }
 
-// followingVolumes adds what a pod on a silent machine waits for, if its volumes may fail over.
+// followingVolumes explains the wait of a pod whose machine is silent, and whose volumes may fail over.
 func followingVolumes(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) finding.Finding {
 	for _, key := range volumeKeys(of.Object) {
 		o, exists := s.Cluster.Object(key)

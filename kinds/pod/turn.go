@@ -59,7 +59,7 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 		return t
 	}
 	parent, ok := deploymentOf(o, c)
-	if !ok || !givesTurns(parent) || isUnheard(c, machineOf(o)) || !maintenance.Supported(c) {
+	if !ok || !givesTurns(parent) || maintenance.SilentFor(c, c.Member(machineOf(o)), hearingTime) || !maintenance.Supported(c) {
 		return t
 	}
 
@@ -70,18 +70,9 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 	return t
 }
 
-// hearingTime is how long a peer that has just started may take to hear from the other machines.
+// hearingTime is how long a peer that has just started may take to hear from the other machines. A pod needs a turn until its machine
+// has been silent for that long.
 const hearingTime = 5 * time.Second
-
-// isUnheard reports whether a machine has been silent for so long that its pods need no turn to leave it.
-func isUnheard(c lifecycle.Cluster, machine string) bool {
-	m := c.Member(machine)
-	if due := m.Since.Add(hearingTime); !m.Alive && !m.Removed && c.Now().Before(due) {
-		c.WakeAt(due)
-		return false
-	}
-	return !m.Alive
-}
 
 // displacedFor returns the standing for which a pod should no longer run on its machine, or "".
 func displacedFor(o *lifecycle.Object, c lifecycle.Cluster) string {

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -145,11 +146,7 @@ func (g *group) derive() api.Fields {
 
 // lasted reports whether a machine has been silent for some time.
 func (g *group) lasted(m lifecycle.Member, d time.Duration) bool {
-	if due := m.Since.Add(d); !m.Alive && !m.Removed && d > 0 && g.c.Now().Before(due) {
-		g.c.WakeAt(due)
-		return false
-	}
-	return !m.Alive
+	return maintenance.SilentFor(g.c, m, d)
 }
 
 // usable reports whether a machine is not drained, and has not been silent for longer than the patience.

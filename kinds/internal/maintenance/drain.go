@@ -58,6 +58,15 @@ func StopTime(c lifecycle.Cluster, pod *lifecycle.Object) time.Duration {
 	return d
 }
 
+// SilentFor reports whether a machine has been silent for some time. If that time is still to come, the caller is evaluated again then.
+func SilentFor(c lifecycle.Cluster, m lifecycle.Member, d time.Duration) bool {
+	if due := m.Since.Add(d); !m.Alive && !m.Removed && d > 0 && c.Now().Before(due) {
+		c.WakeAt(due)
+		return false
+	}
+	return !m.Alive
+}
+
 // Drained reports whether a machine has the target drained.
 func Drained(c lifecycle.Cluster, machine string) bool {
 	_, ok := drained(c, machine)
