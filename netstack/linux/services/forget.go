@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
-// Forget makes the kernel forget the connections that it sends to the pods through services, and
+// Forget makes the kernel forget the open connections that it sends to the pods through services, and
 // returns their number. With udpOnly, it forgets only UDP flows. They have no end, and would stay
 // with a pod that accepts no new connections. Forget reads all connections of the machine, so pass
 // all pods in one call. That can take seconds on a busy machine, and a pod may serve again meanwhile. So a connection
@@ -72,7 +72,7 @@ func (t *Table) externals() map[netip.Addr]struct{} {
 
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (f forgotten) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
-	if !f.selected(flow) {
+	if !f.selected(flow) || isClosed(flow) {
 		return false
 	}
 	to := address(flow.Forward.DstIP)
@@ -81,6 +81,13 @@ func (f forgotten) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
 	}
 	_, ok := f.pods[address(flow.Reverse.SrcIP)]
 	return ok && !f.table.isEndpoint(flow)
+}
+
+// isClosed reports whether a TCP connection has ended. Its entry must be left to expire: the client may reuse the port at any
+// moment, and the kernel would delete the new connection in its place. An entry's ID does not tell the two apart.
+func isClosed(flow *netlink.ConntrackFlow) bool {
+	tcp, ok := flow.ProtoInfo.(*netlink.ProtoInfoTCP)
+	return ok && (tcp.State == nl.TCP_CONNTRACK_TIME_WAIT || tcp.State == nl.TCP_CONNTRACK_CLOSE)
 }
 
 // isEndpoint reports whether the service of a connection sends new connections to the same pod.
