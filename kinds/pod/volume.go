@@ -106,10 +106,8 @@ func deriveVolumes(o *lifecycle.Object, v lifecycle.Cluster, f api.Fields) {
 		if s.Held() {
 			f[at+".machine"] = api.Str(s.Claim.Machine)
 		}
-		if o.Results["storage"].Phase != lifecycle.PhaseDone {
-			if old := leavingUser(v, need.Key, s.Claim.Machine); old != nil && old.ID != o.ID {
-				f[at+".leaving"] = api.Str(old.Key.String())
-			}
+		if old := predecessor(v, o, need.Key, s.Claim.Machine); old != nil {
+			f[at+".leaving"] = api.Str(old.Key.Name)
 		}
 		if leased(v, s) {
 			f[api.Child("leases", s.ID)] = api.Int(s.Claim.Fence)
@@ -137,22 +135,6 @@ func leased(v lifecycle.Cluster, s volume.State) bool {
 	return s.Claim.Leased
 }
 
-// leavingUser returns a deleted pod that still runs with a volume, or nil. A new pod waits for it, because it
-// may be the same database under another name.
-func leavingUser(v lifecycle.Cluster, key api.Key, machine string) *lifecycle.Object {
-	for _, o := range v.Users(key) {
-		if r := o.Results["container"]; r.Executor != machine || r.Phase == lifecycle.PhaseUndone || !r.Outputs.Has("status.mounted") {
-			continue
-		}
-		name := o.Fields.String("spec.parent.object")
-		parent, ok := v.Object(api.Key{Kind: "Deployment", Namespace: key.Namespace, Name: name[strings.LastIndex(name, "/")+1:]})
-		if o.Deleted || ok && parent.Deleted && parent.ID == o.Fields.String("spec.parent.id") {
-			return o
-		}
-	}
-	return nil
-}
-
 // storage waits until the pod's machine holds its volumes.
 func storage() lifecycle.Loop {
 	return lifecycle.Loop{
@@ -178,17 +160,24 @@ func awaitVolumes(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, err
 	for _, name := range in.Fields.Keys("volumes") {
 		if in.Fields[api.Child("volumes", name)+".machine"] != in.Fields["status.machine"] {
 			message := fmt.Sprintf("%s is not on %s yet", volume.Key(in.Key.Namespace, name), in.Fields.String("status.machine"))
-			wait := &lifecycle.Pending{Message: message}
-			if o, ok := peek(v, in.Key); ok { // the volume moves after the stop on the old machine
-				wait.Patience = maintenance.StopTime(v.Cluster(), o)
-			}
-			return in.Previous, wait
+			return in.Previous, awaitStop(v, in.Key, message) // the volume moves after the stop on the old machine
 		}
-		if old := in.Fields.String(api.Child("volumes", name) + ".leaving"); old != "" {
-			return in.Previous, &lifecycle.Pending{Message: fmt.Sprintf("%s is being deleted, and still uses %s", old, volume.Key(in.Key.Namespace, name))}
+
+		old := api.Key{Kind: in.Key.Kind, Namespace: in.Key.Namespace, Name: in.Fields.String(api.Child("volumes", name) + ".leaving")}
+		if old.Name != "" {
+			return in.Previous, awaitStop(v, old, fmt.Sprintf("%s still uses %s, and has to stop first", old, volume.Key(old.Namespace, name)))
 		}
 	}
 	return versions(in), nil
+}
+
+// awaitStop returns a wait that counts as progress for as long as a pod may take to stop.
+func awaitStop(v lifecycle.View, pod api.Key, message string) *lifecycle.Pending {
+	wait := &lifecycle.Pending{Message: message}
+	if o, ok := peek(v, pod); ok {
+		wait.Patience = maintenance.StopTime(v.Cluster(), o)
+	}
+	return wait
 }
 
 // versions returns the versions and leases of the pod's volumes.

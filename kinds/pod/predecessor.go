@@ -1,0 +1,50 @@
+package pod
+
+import (
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+)
+
+// predecessor returns a pod that must stop before o may use a volume on a machine, or nil. It may be the same database under
+// another name. That machine decides the step "storage" of both pods, one at a time, so only one of them gets the volume.
+func predecessor(c lifecycle.Cluster, o *lifecycle.Object, volume api.Key, machine string) *lifecycle.Object {
+	isNew := !hasStorage(o, volume, machine)
+	if !isNew && !isRetired(o, c) { // a retired pod may get its name back, and with it an old result
+		return nil
+	}
+
+	for _, other := range c.Users(volume) {
+		if other.ID == o.ID || !mayWrite(other, volume, machine) {
+			continue
+		}
+		if haveRivalParents(o, other) || (isNew && isRetired(other, c)) {
+			return other
+		}
+	}
+	return nil
+}
+
+// hasStorage reports whether a machine has allowed a pod to use a volume.
+func hasStorage(o *lifecycle.Object, volume api.Key, machine string) bool {
+	r := o.Results["storage"]
+	return r.Executor == machine && r.Phase == lifecycle.PhaseDone && r.Outputs.Has(api.Child("status.volumes", volume.Name))
+}
+
+// mayWrite reports whether a pod has containers on a machine, or may be starting them there with a volume.
+func mayWrite(o *lifecycle.Object, volume api.Key, machine string) bool {
+	r := o.Results["container"]
+	return (r.Executor == machine && r.Phase != lifecycle.PhaseUndone) || hasStorage(o, volume, machine)
+}
+
+// isRetired reports whether a pod is deleted, or is about to be, since its deployment was deleted or has lost its name.
+func isRetired(o *lifecycle.Object, c lifecycle.Cluster) bool {
+	_, hasDeployment := deploymentOf(o, c)
+	return o.Deleted || (strings.HasPrefix(o.Fields.String(fieldParent), "deployment/") && !hasDeployment)
+}
+
+// haveRivalParents reports whether two pods belong to different incarnations of one workload.
+func haveRivalParents(a, b *lifecycle.Object) bool {
+	return a.Fields[fieldParent] == b.Fields[fieldParent] && a.Fields["spec.parent.id"] != b.Fields["spec.parent.id"]
+}
