@@ -25,7 +25,7 @@ func operations() []kind {
 		{name: "delete", weight: 1, run: deleteApp, harm: restarts(theApp)},
 		{name: "drain", weight: 4, run: typing("machine drain {machine}", "machine resume {machine}"), harm: restarts(writersThere)},
 		{name: "balance", weight: 2, run: typing("machine balance"), harm: restarts(allWriters)},
-		{name: "move", weight: 4, run: typing("volume move {app}-0-data {other}"), only: writers, harm: restarts(theWriter)},
+		{name: "move", weight: 4, run: move, only: writers, harm: restarts(theWriter)},
 		{name: "with_data", weight: 2, run: rollBackWithData, only: []string{"notes", "orders"}, harm: restarts(theWriter)},
 		{name: "rotate", weight: 1, run: typing("secret rotate cookies key"), harm: restarts(allWriters)},
 		{name: "configure", weight: 1, run: configure, harm: restarts(allWriters)},
@@ -40,8 +40,7 @@ func operations() []kind {
 // typing returns a step that runs a command, and after a while the one that undoes it, if any.
 func typing(commands ...string) func(*storm, step) {
 	return func(s *storm, st step) {
-		words := strings.NewReplacer("{app}", st.app, "{machine}", lab.Name(st.machine), "{other}", lab.Name(st.other),
-			"{count}", strconv.Itoa(1+st.hold%5))
+		words := strings.NewReplacer("{app}", st.app, "{machine}", lab.Name(st.machine), "{count}", strconv.Itoa(1+st.hold%5))
 		for i, command := range commands {
 			if i > 0 {
 				s.hold(st.hold / 2)
@@ -63,6 +62,15 @@ func tryRevision(f flaw) func(*storm, step) {
 			s.hold(st.hold)
 			change(s, st)
 		}
+	}
+}
+
+// move moves a volume. A request that can't be met stays, and restarts the app whenever it can, so the step ends by cancelling it.
+func move(s *storm, st step) {
+	volume := st.app + "-0-data"
+	if _, ok := s.command(st.other, "", "volume", "move", volume, lab.Name(st.other)); !ok {
+		s.hold(st.hold / 2)
+		s.command(st.other, "", "volume", "cancel", volume)
 	}
 }
 
