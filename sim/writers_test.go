@@ -2,11 +2,13 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/sim/random"
 )
 
@@ -64,4 +66,51 @@ func recreateAtRandom(t *testing.T, seed uint64) {
 	if len(s.hosts()) != 1 {
 		t.Errorf("no pod runs in the end; want one\n%s", s.why(s.machines[0], "deployment/db"))
 	}
+}
+
+// failUndo makes each undo of a step fail for the pods of a workload.
+func (s scenario) failUndo(name, step string) {
+	s.hooks.acting = func(turn.Action, time.Duration) {
+		for _, m := range s.machines {
+			for _, a := range m.actions { // the order has no effect
+				if a.Undo && a.Step.Name == step && isNamed(a.Inputs.Key.Name, name) {
+					a.fate = failsBefore
+				}
+			}
+		}
+	}
+}
+
+func TestAVolumeIsFreeOnceTheOldContainersHaveStopped(t *testing.T) {
+	s := newScenario(t, 3, waiting+workload("Deployment", "app1", mounting))
+	s.failUndo("app1", "network")
+	s.write(s.machines[0], s.deletionsOf("deployment/app1")...)
+	s.apply(s.machines[0], workload("Deployment", "app2", mounting))
+	s.want(1, 2)
+}
+
+func TestAStrayThatDoesNotStopHoldsUpOnlyNewWriters(t *testing.T) {
+	s := newScenario(t, 3, waiting+workload("Deployment", "app1", mounting))
+	s.runFor(3 * time.Minute)
+	home := s.hosts()[0]
+	s.net.block(map[int]bool{home.index: true}, false)
+	s.runFor(20 * time.Second)
+	s.apply(s.other(home), workload("Pod", "app2", "hostname: first, "+mounting))
+	s.apply(home, workload("Pod", "app2", "hostname: second, "+mounting))
+	s.failUndo("app2", "container")
+	s.net.heal()
+	s.want(2, 2)
+	if why := s.why(home, "pod/app2"); !strings.Contains(why, "fails to stop it") {
+		t.Errorf("why says %q; want it to name the failing stop", why)
+	}
+
+	for _, in := range home.host.pods { // the order has no effect
+		if isNamed(in.name, "app1") {
+			home.host.exit(in, in.containers["app"], 1)
+		}
+	}
+	s.want(2, 3)
+
+	s.hooks.acting = nil
+	s.want(2, 4)
 }

@@ -32,10 +32,11 @@ func hasStorage(o *lifecycle.Object, volume api.Key, machine string) bool {
 	return r.Executor == machine && r.Phase == lifecycle.PhaseDone && r.Outputs.Has(api.Child("status.volumes", volume.Name))
 }
 
-// mayWrite reports whether a pod has containers on a machine, or may be starting them there with a volume.
+// mayWrite reports whether a pod has containers on a machine, or may start them there with a volume. If a deleted pod's
+// start has no result, the engine makes others wait.
 func mayWrite(o *lifecycle.Object, volume api.Key, machine string) bool {
 	r := o.Results["container"]
-	return (r.Executor == machine && r.Phase != lifecycle.PhaseUndone) || hasStorage(o, volume, machine)
+	return (r.Executor == machine && r.Phase != lifecycle.PhaseUndone) || (!o.Deleted && hasStorage(o, volume, machine))
 }
 
 // isRetired reports whether a pod is deleted, or is about to be, since its deployment was deleted or has lost its name.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -157,26 +156,6 @@ func (e *runner) undoStray(t *tracked, id, name string) {
 	e.launch(&action{
 		id: e.lastID, t: t, objectID: id, step: &step, undo: true, stray: true, inputs: ef.Inputs, started: e.turn.Now,
 	})
-}
-
-// undoneTopic is woken whenever this machine has undone an effect.
-const undoneTopic = "undone"
-
-// sharesVolumeWithStray reports whether this machine has yet to undo the same step, with one of the same volumes, for an
-// incarnation that has lost its name. Steps can't see such a pod, so they can't wait for it.
-func (e *runner) sharesVolumeWithStray(run lifecycle.Run) bool {
-	for _, volume := range run.Inputs.Fields.Keys("status.volumes") {
-		for id, steps := range e.effects.byID { // the order has no effect
-			ef := steps[run.Step.Name]
-			if ef.Ref.Namespace != run.Inputs.Key.Namespace || !ef.Inputs.Fields.Has(api.Child("status.volumes", volume)) {
-				continue
-			}
-			if holder, ok := e.table.replica.State().Object(ef.Ref); !ok || ShortID(holder) != id {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // strayDue reports whether the backoff of a failed clean-up is over.

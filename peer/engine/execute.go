@@ -69,10 +69,11 @@ func (e *runner) run(t *tracked, snap *lifecycle.Object, run lifecycle.Run, v *v
 		e.recorder.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads})
 	case run.Step.Decide != nil:
 		e.decide(t, snap, run, v)
-	case !run.Undo && e.sharesVolumeWithStray(run):
-		v.topics = append(v.topics, undoneTopic)
 	default:
-		e.act(t, run.Step, run)
+		waits := e.awaitStrays(t, run, v)
+		if !waits {
+			e.act(t, run.Step, run)
+		}
 	}
 }
 
@@ -170,6 +171,10 @@ func (e *runner) actionDone(d ActionDone) {
 	t := a.t
 	delete(t.running, a.step.Name)
 	e.table.mark(t.ref)
+	if a.undo {
+		e.agenda.wakeTopic(undoTopic)
+	}
+
 	same := t.snap() != nil && t.snap().ID == a.objectID
 	switch {
 	case a.undo && a.canceled && d.Err != nil: // a person skipped it
@@ -210,7 +215,6 @@ func (e *runner) finish(a *action, d ActionDone) {
 func (e *runner) undone(a *action, err error, same bool) {
 	if err == nil {
 		e.effects.forget(a.objectID, a.step.Name)
-		e.agenda.wakeTopic(undoneTopic)
 		delete(a.t.adopted, a.step.Name)
 		delete(a.t.tries, a.step.Name+strayTry)
 		if !same && !e.effects.any(a.objectID) {
