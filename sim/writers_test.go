@@ -114,3 +114,13 @@ func TestAStrayThatDoesNotStopHoldsUpOnlyNewWriters(t *testing.T) {
 	s.hooks.acting = nil
 	s.want(2, 4)
 }
+
+func TestAFinishedRunThatCannotBeRemovedHoldsUpNoWriter(t *testing.T) {
+	s := newScenario(t, 3, waiting+workload("Job", "app1", mounting))
+	s.exitAll(0)
+	s.want(0, 1)
+	s.failUndo("app1", "container")
+	s.write(s.machines[0], s.deletionsOf("job/app1")...)
+	s.apply(s.machines[0], workload("Deployment", "app2", mounting))
+	s.want(1, 2)
+}

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -36,7 +37,13 @@ func hasStorage(o *lifecycle.Object, volume api.Key, machine string) bool {
 // start has no result, the engine makes others wait.
 func mayWrite(o *lifecycle.Object, volume api.Key, machine string) bool {
 	r := o.Results["container"]
-	return (r.Executor == machine && r.Phase != lifecycle.PhaseUndone) || (!o.Deleted && hasStorage(o, volume, machine))
+	hasContainers := r.Executor == machine && r.Phase != lifecycle.PhaseUndone
+	if !o.Deleted {
+		return hasContainers || hasStorage(o, volume, machine)
+	}
+
+	hasFinished := r.Phase != lifecycle.PhaseStarted && allExited(o.Fields, r.Outputs)
+	return hasContainers && !hasFinished && !slices.Contains(o.Fields.Strings("lifecycle.skip"), "container")
 }
 
 // isRetired reports whether a pod is deleted, or is about to be, since its deployment was deleted or has lost its name.

@@ -19,8 +19,7 @@ const undoTopic = "undo"
 // If that undo has failed, it records why the step is blocked.
 func (e *runner) awaitStrays(t *tracked, run lifecycle.Run, v *view) bool {
 	volumes := run.Inputs.Fields.Keys("status.volumes")
-	own, hasRun := e.effects.byID[run.Inputs.ID][run.Step.Name]
-	if run.Undo || len(volumes) == 0 || (hasRun && !own.Back) { // a restart adds no writer
+	if run.Undo || len(volumes) == 0 || e.effects.has(run.Inputs.ID, run.Step.Name) { // a restart adds no writer
 		return false
 	}
 
@@ -43,11 +42,17 @@ func (e *runner) awaitStrays(t *tracked, run lifecycle.Run, v *view) bool {
 	return false
 }
 
-// isStray reports whether the incarnation of an effect is over, and no person has skipped the undo of the step.
+// isStray reports whether an effect must be undone, and no result shows it to other objects. A person may skip that undo.
 func isStray(table *table, ef effect, step string) bool {
-	o := table.life(ef.Ref, ef.Inputs.ID)
-	if o == nil {
+	life := table.life(ef.Ref, ef.Inputs.ID)
+	if life != nil && slices.Contains(api.Fields(life.Values()).Strings("lifecycle.skip"), step) {
+		return false
+	}
+
+	holder := table.objects[ef.Ref]
+	if holder == nil || holder.snap() == nil || holder.snap().ID != ef.Inputs.ID {
 		return true
 	}
-	return (o.Deleted() || !o.HoldsName()) && !slices.Contains(api.Fields(o.Values()).Strings("lifecycle.skip"), step)
+	r := holder.snap().Results[step]
+	return holder.snap().Deleted && (r.Executor != table.turn.Self.Name || r.Phase == lifecycle.PhaseUndone)
 }
