@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/daemon/internal/tunnels"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/auth/keyproof"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/oci"
 )
@@ -37,6 +38,7 @@ func (d *Daemon) buildHost(context.Context) error {
 		}),
 		tunnels: tunnels.Switch{Device: d.tunnels, Told: d.home.WireGuard(), LAN: d.home.IsLAN(), Proof: keyproof.Make(tunnelKey, d.facts.Own)},
 
+		Refresher: d.runtime.Images(), ContainerRecords: d.runtime.Containers(), Syncer: d.syncStore,
 		Sender: d.alerts, runtime: d.runtime, volumes: d.syncStore, shares: d.shares, data: d.data,
 		facts: d.facts, leases: d.leases, programs: d.programs, sleeper: d.sleeper, pods: &d.pods,
 	}
@@ -47,6 +49,9 @@ func (d *Daemon) buildHost(context.Context) error {
 type machineHost struct {
 	secrets.Versions
 	host.Certifier
+	host.Refresher
+	host.Syncer
+	stephost.ContainerRecords
 	alert.Sender
 	runtime  *oci.Runtime
 	network  host.Network
@@ -61,14 +66,10 @@ type machineHost struct {
 	pods     *placed.Pods
 }
 
-// Steps ask for these at run time.
-var _ interface {
-	host.DataProvider
-	host.Inspector
-	host.Leaser
-	host.Sharer
-	host.Tunneler
-} = (*machineHost)(nil)
+var _ stephost.Host = (*machineHost)(nil)
+
+// Has implements stephost.Host. A part that this machine can't support says why in its own errors.
+func (*machineHost) Has(stephost.Part) bool { return true }
 
 func (h *machineHost) Images() host.Images          { return h.runtime.Images() }
 func (h *machineHost) Containers() host.Containers  { return h.runtime.Containers() }
@@ -99,7 +100,7 @@ func (h *machineHost) Declared(ctx context.Context, id string) (host.Declared, e
 	return h.runtime.Declared(ctx, id)
 }
 
-// WakeDependencies is for the step that starts a pod's containers.
+// WakeDependencies implements stephost.Waker.
 func (h *machineHost) WakeDependencies(ctx context.Context, pod api.Key) {
 	h.sleeper.WakeDependencies(ctx, pod)
 }

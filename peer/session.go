@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
@@ -155,10 +155,8 @@ func (s *session) turn(ctx context.Context) error {
 			cancel()
 		}
 	}
-	if keeper, ok := s.d.cfg.Host.(host.Leaser); ok {
-		for _, lease := range r.Leases {
-			keeper.Leases().Tell(lease)
-		}
+	for _, lease := range r.Leases {
+		stephost.Adapt(s.d.cfg.Host).Leases().Tell(lease)
 	}
 	for _, a := range r.Start {
 		s.start(ctx, a)

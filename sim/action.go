@@ -7,7 +7,6 @@ import (
 	"math"
 	"time"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -157,9 +156,9 @@ func (a *action) finish(done engine.ActionDone) {
 // do runs the production step against the simulated host.
 func (a *action) do(ctx context.Context) (lifecycle.Outputs, error) {
 	if a.Undo {
-		return nil, a.Step.Undo(ctx, host.Host(a.m.host), a.Inputs)
+		return nil, a.Step.Undo(ctx, a.m.host, a.Inputs)
 	}
-	return a.Step.Do(ctx, host.Host(a.m.host), a.Inputs)
+	return a.Step.Do(ctx, a.m.host, a.Inputs)
 }
 
 // cancel ends the action early. It may already have had its effect.

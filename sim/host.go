@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -24,6 +25,13 @@ import (
 // simHost is the real state of a machine. The checker reads it instead of trusting what peers
 // report.
 type simHost struct {
+	// The simulation leaves these parts out.
+	stephost.NoAlerts
+	stephost.NoCertificates
+	stephost.NoInspector
+	stephost.NoSleep
+	stephost.NoTunnels
+
 	m       *machine
 	cpu     int64
 	memory  int64
@@ -113,6 +121,12 @@ func (in *instance) given() (cpu, memory int64) {
 	return cpu, memory
 }
 
+var _ stephost.Host = (*simHost)(nil)
+
+func (h *simHost) Has(p stephost.Part) bool {
+	return p != stephost.Certificates && (p != stephost.Sync || h.sync != nil)
+}
+
 // The parts of host.Host.
 
 func (h *simHost) Images() host.Images         { return hostImages{h} }
@@ -126,6 +140,15 @@ func (h *simHost) Volumes() host.Volumes {
 	}
 	return &h.volumes
 }
+
+// Refresh reports no image as stale.
+func (h *simHost) Refresh(ctx context.Context, ref string) (digest, stale string, err error) {
+	digest, err = h.Images().Renew(ctx, ref)
+	return digest, "", err
+}
+
+// RemoveImageVolumes has nothing to remove, since no image declares a volume.
+func (*simHost) RemoveImageVolumes(string) error { return nil }
 
 type hostImages struct{ h *simHost }
 
@@ -272,21 +295,21 @@ func (c hostContainers) Remove(_ context.Context, id string) error {
 }
 
 // HasContainer implements [host.Lookup].
-func (c hostContainers) HasContainer(_ context.Context, podID, container string) bool {
-	return c.h.pods[podID] != nil && c.h.pods[podID].containers[container] != nil
+func (h *simHost) HasContainer(_ context.Context, podID, container string) bool {
+	return h.pods[podID] != nil && h.pods[podID].containers[container] != nil
 }
 
 // NoteImage implements [host.ImageNotes].
-func (c hostContainers) NoteImage(podID, container, resolution, digest string) {
-	if c.h.notes[podID] == nil {
-		c.h.notes[podID] = map[string][2]string{}
+func (h *simHost) NoteImage(podID, container, resolution, digest string) {
+	if h.notes[podID] == nil {
+		h.notes[podID] = map[string][2]string{}
 	}
-	c.h.notes[podID][container] = [2]string{resolution, digest}
+	h.notes[podID][container] = [2]string{resolution, digest}
 }
 
 // NotedImage implements [host.ImageNotes].
-func (c hostContainers) NotedImage(podID, container, resolution string) string {
-	if note := c.h.notes[podID][container]; note[0] == resolution {
+func (h *simHost) NotedImage(podID, container, resolution string) string {
+	if note := h.notes[podID][container]; note[0] == resolution {
 		return note[1]
 	}
 	return ""

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -179,14 +180,18 @@ func (s *syncStore) Limit(ctx context.Context, v host.Volume) (err error) {
 	return cmp.Or(err, s.open(v))
 }
 
-func (s *syncStore) Sync(ctx context.Context, v host.Volume, machines []string) (host.SyncState, error) {
-	state, err := s.node.Sync(ctx, v, machines)
-	s.m.w.say("%s syncs %s to %v: %s %s: %v", s.m.name, v.Key.Name, machines, state.Phase, state.Partner, err)
+// Sync implements [host.Syncer]. Steps call it only on a host that has the part.
+func (h *simHost) Sync(ctx context.Context, v host.Volume, machines []string) (host.SyncState, error) {
+	state, err := h.sync.node.Sync(ctx, v, machines)
+	h.m.w.say("%s syncs %s to %v: %s %s: %v", h.m.name, v.Key.Name, machines, state.Phase, state.Partner, err)
 	return state, err
 }
 
-func (s *syncStore) Prefetch(ctx context.Context, v host.Volume, machine string, images []string) error {
-	return s.node.Prefetch(ctx, v, machine, images)
+func (h *simHost) Prefetch(ctx context.Context, v host.Volume, machine string, images []string) error {
+	if h.sync == nil {
+		return stephost.ErrNoSync
+	}
+	return h.sync.node.Prefetch(ctx, v, machine, images)
 }
 
 func (s *syncStore) Send(ctx context.Context, v host.Volume, send host.Send) (c host.Claim, err error) {

@@ -2,10 +2,10 @@ package alert
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -52,13 +52,9 @@ func send() lifecycle.Step {
 		Own:     FieldLedgers,
 		Timeout: 3 * time.Minute,
 		Next:    func(f api.Fields, last time.Time) time.Time { return last.Add(roundOf(f)) },
-		Do: func(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-			sender, ok := h.(Sender)
-			if !ok {
-				return nil, errors.New("this machine can't send alerts")
-			}
-			return sender.SendAlerts(ctx, in)
-		},
+		Do: stephost.Do(func(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+			return h.SendAlerts(ctx, in)
+		}),
 
 		FreshBackoff: true,
 	}

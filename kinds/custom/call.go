@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -41,13 +42,9 @@ func HookOf(c *api.Catalog, name string, f api.Fields) Hook {
 
 // callLoop calls the custom loop. It returns an error if the loop writes outputs that it did not
 // declare.
-func callLoop(ctx context.Context, h host.Host, c host.LoopCall, outputs []string, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	caller, ok := h.(interface{ CustomLoops() host.LoopCaller })
-	if !ok {
-		return nil, &lifecycle.Error{Code: api.LoopDetached, Wait: true, Message: host.Detached(c.Loop, in.Machine)}
-	}
+func callLoop(ctx context.Context, h stephost.Host, c host.LoopCall, outputs []string, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	c.Inputs = in
-	out, ended := caller.CustomLoops().Call(ctx, c)
+	out, ended := h.CustomLoops().Call(ctx, c)
 	if ended != nil && !waiting(ended) {
 		return nil, ended
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
@@ -61,13 +62,13 @@ func inventory() lifecycle.Loop {
 				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses,
 			},
 			Timeout: 10 * time.Second,
-			Do:      host.Do(probe),
+			Do:      stephost.Do(probe),
 			Expect:  probed,
 		}},
 	}
 }
 
-func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func probe(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	inv, err := h.Facts().Probe(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the machine's inventory: %w", err)
@@ -144,12 +145,12 @@ func runtime() lifecycle.Loop {
 			Outputs: []string{"status.runtime", "status.runtimes", "status.fault"},
 			Timeout: 30 * time.Second,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:      host.Do(checkRuntime),
+			Do:      stephost.Do(checkRuntime),
 		}},
 	}
 }
 
-func checkRuntime(ctx context.Context, h host.Host, _ lifecycle.Inputs) (lifecycle.Outputs, error) {
+func checkRuntime(ctx context.Context, h stephost.Host, _ lifecycle.Inputs) (lifecycle.Outputs, error) {
 	facts, err := h.Facts().Runtime(ctx)
 	if err != nil {
 		return nil, &lifecycle.Error{Code: api.RuntimeUnavailable, Message: err.Error(), Outputs: lifecycle.Outputs{"status.fault": api.Str(err.Error())}}
@@ -173,12 +174,12 @@ func routes() lifecycle.Loop {
 			Reads:   []string{"status.address", "status.wireguard", "cluster.routes"},
 			Outputs: []string{"status.prefix", "status.routes"},
 			Timeout: 30 * time.Second,
-			Do:      host.Do(route),
+			Do:      stephost.Do(route),
 		}},
 	}
 }
 
-func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func route(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	plan := host.RoutePlan{Own: h.Facts().OwnPrefix()}
 	tunnelled := in.Fields.String("status.wireguard.key") != ""
 	machines := in.Fields.Keys("cluster.routes")

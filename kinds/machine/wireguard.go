@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -29,22 +30,18 @@ func wireGuard() lifecycle.Loop {
 			Outputs: []string{"status.wireguard", fieldKeyProof},
 			Timeout: 30 * time.Second,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:      host.Do(tunnelEnd),
+			Do:      stephost.Do(tunnelEnd),
 		}},
 	}
 }
 
-func tunnelEnd(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func tunnelEnd(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	var on *bool
 	if in.Fields.Has("spec.wireguard") {
 		said := in.Fields.Bool("spec.wireguard")
 		on = &said
 	}
-	host, ok := h.(host.Tunneler)
-	if !ok {
-		return lifecycle.Outputs{}, nil
-	}
-	end, err := host.Tunnels().Ensure(ctx, on)
+	end, err := h.Tunnels().Ensure(ctx, on)
 	if err != nil {
 		return nil, fmt.Errorf("set up WireGuard on %s: %w", in.Machine, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/lifecycle"
 
@@ -31,13 +32,13 @@ func networking() lifecycle.Loop {
 			Outputs:  []string{"status.network", connectedRanges},
 			Portable: []string{"status.network.hostPorts", connectedRanges},
 			Timeout:  30 * time.Second,
-			Do:       host.Do(attach),
-			Undo:     host.Undo(detach),
+			Do:       stephost.Do(attach),
+			Undo:     stephost.Undo(detach),
 		}},
 	}
 }
 
-func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func attach(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	address, err := netip.ParseAddr(in.Fields.String("status.address"))
 	if err != nil {
 		return nil, fmt.Errorf("read status.address: %w", err)
@@ -74,6 +75,6 @@ func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 	return out, nil
 }
 
-func detach(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
+func detach(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
 	return h.Network().Detach(ctx, in.ID)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -45,8 +46,8 @@ func container() lifecycle.Loop {
 			Portable: []string{"status.containers", "status.running", "status.mounted", "status.setting", "status.confidential"},
 			Timeout:  2 * time.Minute,
 			Retry:    lifecycle.Retry{Base: time.Second, Max: time.Minute},
-			Do:       host.Do(apply),
-			Undo:     host.Undo(stop),
+			Do:       stephost.Do(apply),
+			Undo:     stephost.Undo(stop),
 			Expect:   started,
 
 			UntilStalled: true, // a machine starts only a few containers at once, and the wait for a turn must not count
@@ -54,7 +55,7 @@ func container() lifecycle.Loop {
 	}
 }
 
-func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	if in.Fields.Has(volume.DerivedRestore) {
 		return nil, halt(ctx, h, in)
 	}
@@ -90,7 +91,7 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	statuses, err := h.Containers().Ensure(ctx, box, specs)
 	stopUnblocking()
 	if err == nil && len(statuses) == len(specs) {
-		err = errors.Join(pruneData(h, in.ID, used), pruneShares(h, in.ID, shared)) // the old containers have ended
+		err = errors.Join(h.Data().Prune(in.ID, used), h.Shares().Prune(in.ID, shared)) // the old containers have ended
 	}
 	if err != nil {
 		return nil, err
@@ -112,7 +113,7 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 }
 
 // report returns the outputs that describe the containers.
-func report(ctx context.Context, h host.Host, in lifecycle.Inputs, statuses []host.ContainerStatus) lifecycle.Outputs {
+func report(ctx context.Context, h stephost.Host, in lifecycle.Inputs, statuses []host.ContainerStatus) lifecycle.Outputs {
 	out := lifecycle.Outputs{}
 	running := len(statuses) == len(in.Fields.Keys("spec.containers"))
 	for _, s := range statuses {
@@ -172,15 +173,15 @@ func started(in lifecycle.Inputs) lifecycle.Outputs {
 	return out
 }
 
-func stop(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
+func stop(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
 	defer unblockShares(h, in, nil)()
 	if err := h.Containers().Remove(ctx, in.ID); err != nil {
 		return err
 	}
-	return errors.Join(h.Volumes().Release(in.ID, nil), dropGuard(h, in))
+	return errors.Join(h.Volumes().Release(in.ID, nil), h.Leases().Drop(in.ID))
 }
 
-func sandbox(h host.Host, in lifecycle.Inputs) host.PodSandbox {
+func sandbox(h stephost.Host, in lifecycle.Inputs) host.PodSandbox {
 	f, machine := in.Fields, netstack.MachineAddress(h.Facts().OwnPrefix())
 	s := host.PodSandbox{
 		ID: in.ID, Namespace: in.Key.Namespace, Name: in.Key.Name, Hostname: cmp.Or(f.String("spec.hostname"), in.Key.Name),

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
 )
@@ -40,9 +41,11 @@ func data() lifecycle.Loop {
 			Outputs:    []string{"status.data"},
 			Timeout:    time.Minute,
 			Retry:      lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:         host.Do(provide),
-			Undo:       host.Undo(func(_ context.Context, h host.Host, in lifecycle.Inputs) error { return pruneData(h, in.ID, nil) }),
-			Expect:     provided,
+			Do:         stephost.Do(provide),
+			Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
+				return h.Data().Prune(in.ID, nil)
+			}),
+			Expect: provided,
 		}},
 	}
 }
@@ -104,7 +107,7 @@ func dataID(podID string, status api.Fields, container string) host.DataID {
 	return host.DataID{PodID: podID, Container: container, Version: status.String(api.Child("status.data", container) + ".fixed")}
 }
 
-func provide(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	out := provided(in)
 	for _, container := range out.Keys("status.data") {
 		if err := provideOne(ctx, h, in, container, out); err != nil {
@@ -115,16 +118,16 @@ func provide(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 	return out, nil
 }
 
-func provideOne(ctx context.Context, h host.Host, in lifecycle.Inputs, container string, out lifecycle.Outputs) error {
-	uses, pins := usesOf(in.Fields, container), in.Fields.Strings(derivedPins)
-	provider, ok := h.(host.DataProvider)
-	if !ok {
+func provideOne(ctx context.Context, h stephost.Host, in lifecycle.Inputs, container string, out lifecycle.Outputs) error {
+	if !h.Has(stephost.Data) {
 		return nil
 	}
+
+	uses, pins := usesOf(in.Fields, container), in.Fields.Strings(derivedPins)
 	values, content := map[use]map[string]string{}, host.Content{Env: referringEnv(in.Fields, container), Mounts: map[string]map[string]string{}}
 	for _, u := range uses {
 		var err error
-		if values[u], err = provider.Values(ctx, u.key(in.Key.Namespace), u.versions(pins)); err != nil {
+		if values[u], err = h.Values(ctx, u.key(in.Key.Namespace), u.versions(pins)); err != nil {
 			return err
 		}
 		if u.mount == "" {
@@ -138,45 +141,42 @@ func provideOne(ctx context.Context, h host.Host, in lifecycle.Inputs, container
 		content.Env[variable] = expand(text, func(u use) string { return values[u][u.name] })
 	}
 	id, live, how := dataID(in.ID, out, container), api.Child("status.data", container)+".live", onChange(in.Fields, container)
-	if err := provider.Data().Write(id, content); err != nil {
+	if err := h.Data().Write(id, content); err != nil {
 		return err
 	}
 	if signals[how] && id == dataID(in.ID, in.Previous, container) && out[live] != in.Previous[live] {
-		return provider.Signal(ctx, in.ID, container, how)
+		return h.Signal(ctx, in.ID, container, how)
 	}
 	return nil
 }
 
 // addData adds the mounts and the environment of the step data to the containers. It returns the data that they use.
-func addData(h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (used []host.DataID) {
-	provider, ok := h.(host.DataProvider)
+func addData(h stephost.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (used []host.DataID) {
+	if !h.Has(stephost.Data) {
+		return nil
+	}
+
 	for i := range specs {
 		c := &specs[i]
 		id := dataID(in.ID, in.Fields, c.Name)
-		if !ok || id.Version == "" {
+		if id.Version == "" {
 			continue
 		}
 		for _, u := range usesOf(in.Fields, c.Name) {
 			used = append(used, id)
 			if u.mount == "" {
-				c.EnvFile = provider.Data().EnvFile(id)
+				c.EnvFile = h.Data().EnvFile(id)
 				continue
 			}
 			target := in.Fields.String(api.Join("spec", "containers", c.Name, "mounts", u.mount, "path"))
 			if n := slices.IndexFunc(c.Mounts, func(m host.Mount) bool { return m.Target == target }); n >= 0 { // a volume
-				c.Mounts[n].Files, c.Mounts[n].File = provider.Data().MountDir(id, u.mount), u.name
+				c.Mounts[n].Files, c.Mounts[n].File = h.Data().MountDir(id, u.mount), u.name
 				continue
 			}
-			c.Mounts = append(c.Mounts, host.Mount{Source: path.Join(provider.Data().MountDir(id, u.mount), path.Clean("/"+u.name)), Target: target, ReadOnly: true})
+			source := path.Join(h.Data().MountDir(id, u.mount), path.Clean("/"+u.name))
+			c.Mounts = append(c.Mounts, host.Mount{Source: source, Target: target, ReadOnly: true})
 		}
 		sortMounts(c.Mounts)
 	}
 	return used
-}
-
-func pruneData(h host.Host, podID string, keep []host.DataID) error {
-	if provider, ok := h.(host.DataProvider); ok {
-		return provider.Data().Prune(podID, keep)
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
 )
 
@@ -71,12 +72,8 @@ func (p Probe) StartFailures() int64 {
 }
 
 // unmounted returns some of the volumes of a container's image that have no mount at, above or below them.
-func unmounted(ctx context.Context, h host.Host, f api.Fields, s host.ContainerStatus) []string {
-	inspector, ok := h.(host.Inspector)
-	if !ok {
-		return nil
-	}
-	d, _ := inspector.Declared(ctx, s.ID) // a warning must not fail a running container
+func unmounted(ctx context.Context, h stephost.Host, f api.Fields, s host.ContainerStatus) []string {
+	d, _ := h.Declared(ctx, s.ID) // a warning must not fail a running container
 	mounts := api.Child("spec.containers", s.Name) + ".mounts"
 	list := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Volumes)), func(volume string) bool {
 		return len(volume) > 256 || slices.ContainsFunc(f.Keys(mounts), func(name string) bool {

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
@@ -65,14 +66,11 @@ func imageVolumes() lifecycle.Step {
 		Where:      lifecycle.OnMachine,
 		Reads:      []string{"status.machine", derivedKept},
 		Timeout:    10 * time.Minute,
-		Do: host.Do(func(context.Context, host.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
+		Do: stephost.Do(func(context.Context, stephost.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
 			return lifecycle.Outputs{}, nil
 		}),
-		Undo: host.Undo(func(_ context.Context, h host.Host, in lifecycle.Inputs) error {
-			if keeper, ok := h.Containers().(host.ImageVolumes); ok {
-				return keeper.RemoveImageVolumes(in.ID)
-			}
-			return nil
+		Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
+			return h.RemoveImageVolumes(in.ID)
 		}),
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -23,14 +24,13 @@ func imagePort(f api.Fields, container string) string {
 }
 
 // reportExposed adds the ports of the images of the containers that ask for one.
-func reportExposed(ctx context.Context, h host.Host, f api.Fields, statuses []host.ContainerStatus, out lifecycle.Outputs) error {
-	inspector, ok := h.(host.Inspector)
+func reportExposed(ctx context.Context, h stephost.Host, f api.Fields, statuses []host.ContainerStatus, out lifecycle.Outputs) error {
 	for _, s := range statuses {
-		if !ok || s.Exited || imagePort(f, s.Name) == "" {
+		if s.Exited || imagePort(f, s.Name) == "" {
 			continue
 		}
 
-		d, err := inspector.Declared(ctx, s.ID)
+		d, err := h.Declared(ctx, s.ID)
 		if err != nil {
 			return fmt.Errorf("read the ports of the image of container %s: %w", s.Name, err)
 		}

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/lifecycle"
-
-	"starling.dev/starling/host"
 )
 
 // fieldStale maps each container whose tag could not be resolved again to the registry's failure.
@@ -40,7 +39,7 @@ func image() lifecycle.Loop {
 				"status.machine", "spec.containers.*.image", "spec.containers.*.refresh", "lifecycle.restart", derivedRestored, derivedFollows,
 			},
 			Outputs: []string{"status.images", "status.resolved", digests.Path(LoopImage), fieldStale},
-			Do:      host.Do(pull),
+			Do:      stephost.Do(pull),
 			Expect:  expectedImages,
 
 			Timeout:      10 * time.Minute,
@@ -51,18 +50,15 @@ func image() lifecycle.Loop {
 	}
 }
 
-func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func pull(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	out := lifecycle.Outputs{}
-	notes, keepsNotes := h.Containers().(host.ImageNotes)
 	for _, name := range in.Fields.Keys("spec.containers") {
 		now := resolutionOf(in.Fields, name)
-		digest, stale, err := resolve(ctx, h.Images(), in, name, digestToKeep(ctx, h.Containers(), in, name))
+		digest, stale, err := resolve(ctx, h, in, name, digestToKeep(ctx, h, in, name))
 		if err != nil {
 			return nil, pullFailure(now.image, err)
 		}
-		if keepsNotes {
-			notes.NoteImage(in.ID, name, now.String(), digest)
-		}
+		h.NoteImage(in.ID, name, now.String(), digest)
 
 		out["status.images."+name], out["status.resolved."+name] = api.Str(digest), api.Str(now.String())
 		if stale != "" {
@@ -76,18 +72,17 @@ func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outp
 
 // digestToKeep is like knownDigest, but also consults the machine's note. The last result may be lost while the container still
 // runs, or replaced by that of a machine that has resolved the tag during a partition.
-func digestToKeep(ctx context.Context, containers host.Containers, in lifecycle.Inputs, container string) string {
+func digestToKeep(ctx context.Context, h stephost.Host, in lifecycle.Inputs, container string) string {
 	known := knownDigest(in, container)
-	notes, keepsNotes := containers.(host.ImageNotes)
-	if !keepsNotes || in.Fields.Has(api.Child(derivedRestored, container)) {
+	if in.Fields.Has(api.Child(derivedRestored, container)) {
 		return known
 	}
 
-	noted := notes.NotedImage(in.ID, container, resolutionOf(in.Fields, container).String())
+	noted := h.NotedImage(in.ID, container, resolutionOf(in.Fields, container).String())
 	if known == "" || noted == "" || known == noted {
 		return cmp.Or(known, noted)
 	}
-	if lookup, ok := containers.(host.Lookup); ok && lookup.HasContainer(ctx, in.ID, container) {
+	if h.HasContainer(ctx, in.ID, container) {
 		return noted
 	}
 	return known
@@ -120,9 +115,8 @@ func pullFailure(ref string, err error) error {
 
 // resolve makes a container's image available, and returns its digest. Unless one is known, it resolves the tag. stale is as
 // for [host.Refresher].
-func resolve(ctx context.Context, images host.Images, in lifecycle.Inputs, container, known string) (digest, stale string, err error) {
+func resolve(ctx context.Context, h stephost.Host, in lifecycle.Inputs, container, known string) (digest, stale string, err error) {
 	now, before := resolutionOf(in.Fields, container), lastResolution(in.Previous, container)
-	refresher, tells := images.(host.Refresher)
 	renew := now.image == before.image || now.refresh != "" // with a refresh, even a new pod doesn't trust the machine's tag
 
 	switch {
@@ -130,13 +124,11 @@ func resolve(ctx context.Context, images host.Images, in lifecycle.Inputs, conta
 		if now.source() == before.source() && known == in.Previous.String(api.Child("status.images", container)) {
 			stale = in.Previous.String(api.Child(fieldStale, container))
 		}
-		digest, err = images.Ensure(ctx, now.image+"@"+known)
-	case renew && tells:
-		return refresher.Refresh(ctx, now.image)
+		digest, err = h.Images().Ensure(ctx, now.image+"@"+known)
 	case renew:
-		digest, err = images.Renew(ctx, now.image)
+		return h.Refresh(ctx, now.image)
 	default:
-		digest, err = images.Ensure(ctx, now.image)
+		digest, err = h.Images().Ensure(ctx, now.image)
 	}
 	return digest, stale, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -19,9 +20,10 @@ func (origins) Renew(context.Context, string) (string, error)  { return "registr
 
 func TestEachRefreshAsksTheRegistryOnce(t *testing.T) {
 	var out lifecycle.Outputs
+	h := stephost.Adapt(origins{})
 	for _, step := range [][2]string{{"a", "registry"}, {"a", "machine"}, {"b", "registry"}} {
 		f := api.Fields{"spec.containers.app.image": `"web:1"`, "spec.containers.app.refresh": api.Str(step[0])}
-		if out, _ = pull(t.Context(), origins{}, lifecycle.Inputs{Fields: f, Previous: out}); out.String("status.images.app") != step[1] {
+		if out, _ = pull(t.Context(), h, lifecycle.Inputs{Fields: f, Previous: out}); out.String("status.images.app") != step[1] {
 			t.Errorf("at %v: got %v", step, out)
 		}
 	}

@@ -6,10 +6,9 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
-
-	"starling.dev/starling/host"
 )
 
 // FenceVariable is the environment variable with the fencing number of a leased pod. The pod passes
@@ -19,15 +18,14 @@ const FenceVariable = "STARLING_FENCE"
 
 // hold returns the fencing number for the pod's containers, and guards them. If the pod needs no
 // lease, hold returns "" and removes the guard that it may have from before.
-func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (string, error) {
+func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (string, error) {
 	if in.Fields.String("spec.onLoss") != LossFailover && len(Leases(in.Fields)) == 0 {
-		return "", dropGuard(h, in)
+		return "", h.Leases().Drop(in.ID)
 	}
-	leaser, ok := h.(host.Leaser)
-	if !ok {
-		return "", fmt.Errorf("start %s: this machine can't guard a lease", in.Key)
+	if !h.Has(stephost.Leases) {
+		return "", fmt.Errorf("start %s: %w", in.Key, stephost.ErrNoLeases)
 	}
-	l, err := leaser.Leases().Hold(ctx, in.ID)
+	l, err := h.Leases().Hold(ctx, in.ID)
 	if err != nil {
 		return "", err
 	}
@@ -41,14 +39,6 @@ func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
 		return false
 	}
 	return machineOf(o) == machine || placeAgain(c, o).Machine == machine
-}
-
-// dropGuard removes the pod's guard, if it has one.
-func dropGuard(h host.Host, in lifecycle.Inputs) error {
-	if leaser, ok := h.(host.Leaser); ok {
-		return leaser.Leases().Drop(in.ID)
-	}
-	return nil
 }
 
 // Leases returns the fencing numbers of the leases of a pod's volumes, by ID.
@@ -71,26 +61,25 @@ func TicketID(podID string) string { return podID + "-ticket" }
 
 // setting identifies the machine and the data with which a pod runs. If that changes, its containers would start again.
 // The prefix tells a machine from an earlier one of its name.
-func setting(h host.Host, reads api.Fields) string {
+func setting(h stephost.Host, reads api.Fields) string {
 	return api.Str(config.Version(fmt.Sprint(h.Facts().OwnPrefix(), reads.Sub("status.volumes"), reads.Sub("status.leases"))))
 }
 
 // redeem waits for the pod's ticket, if it needs one. It returns the outputs for a pod that must not start. The voters
 // forget old tickets, so a start that the log knows counts first.
-func redeem(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if !in.Fields.Has(FieldTicket) {
+func redeem(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if !in.Fields.Has(FieldTicket) || !h.Has(stephost.Leases) {
 		return nil, nil
 	}
-	leaser, ok := h.(host.Leaser)
 	changed := len(in.Previous) > 0 && in.Previous["status.setting"] != setting(h, in.Fields)
-	if !ok || in.Done && !changed {
+	if in.Done && !changed {
 		return nil, nil
 	}
 	if changed {
 		if err := stop(ctx, h, in); err != nil || allExited(in.Fields, in.Previous) {
 			return in.Previous, err
 		}
-	} else if l, err := leaser.Leases().Await(ctx, TicketID(in.ID)); err != nil || !l.Taken {
+	} else if l, err := h.Leases().Await(ctx, TicketID(in.ID)); err != nil || !l.Taken {
 		return nil, err
 	}
 	out := lifecycle.Outputs{"status.running": "false"}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -12,7 +12,7 @@ import (
 var fieldRestore, fieldHalted = volume.RestoreFields(LoopContainer)
 
 // halt stops the containers for a restore. It always returns an error, which confirms the restore if they have stopped.
-func halt(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
+func halt(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
 	if err := stop(ctx, h, in); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -29,9 +30,8 @@ func Restart(f api.Fields, container string) string {
 const derivedAwaited = "awaited"
 
 // awaits reports whether the containers after a sidecar have to wait for its probes.
-func awaits(ctx context.Context, h host.Host, in lifecycle.Inputs, s host.ContainerStatus) bool {
-	inspector, ok := h.(host.Inspector)
-	return ok && in.Fields.Has(api.Child(derivedAwaited, s.Name)) && !inspector.Passes(ctx, in.ID, s.Name, generation(s.ID, int64(s.PID)))
+func awaits(ctx context.Context, h stephost.Host, in lifecycle.Inputs, s host.ContainerStatus) bool {
+	return in.Fields.Has(api.Child(derivedAwaited, s.Name)) && !h.Passes(ctx, in.ID, s.Name, generation(s.ID, int64(s.PID)))
 }
 
 // initializing returns the first init container that has not ended, or "".

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
@@ -67,9 +68,11 @@ func sharing() lifecycle.Loop {
 			Timeout:    2 * time.Minute,
 			Every:      time.Minute, // somebody may unmount one
 			Retry:      lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:         host.Do(mountShares),
-			Undo:       host.Undo(func(_ context.Context, h host.Host, in lifecycle.Inputs) error { return pruneShares(h, in.ID, nil) }),
-			Expect:     shareIDs,
+			Do:         stephost.Do(mountShares),
+			Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
+				return h.Shares().Prune(in.ID, nil)
+			}),
+			Expect: shareIDs,
 
 			FreshBackoff: true,
 		}},
@@ -150,7 +153,7 @@ func shareIDs(in lifecycle.Inputs) lifecycle.Outputs {
 	return out
 }
 
-func mountShares(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func mountShares(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	out := shareIDs(in)
 	for _, m := range sharedMounts(in.Fields) {
 		if err := mountShare(ctx, h, in, m, out.String(m.output())); err != nil {
@@ -162,11 +165,9 @@ func mountShares(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecyc
 	return out, nil
 }
 
-func mountShare(ctx context.Context, h host.Host, in lifecycle.Inputs, m sharedMount, id string) error {
-	sharer, canShare := h.(host.Sharer)
-	provider, hasValues := h.(host.DataProvider)
-	if !canShare || (!hasValues && m.fields.Has("credentials")) {
-		return errors.New("this machine can't mount shares")
+func mountShare(ctx context.Context, h stephost.Host, in lifecycle.Inputs, m sharedMount, id string) error {
+	if !h.Has(stephost.Shares) || (!h.Has(stephost.Data) && m.fields.Has("credentials")) {
+		return stephost.ErrNoShares
 	}
 	s, err := ParseShare(m.fields.String("share"))
 	if err != nil {
@@ -175,25 +176,24 @@ func mountShare(ctx context.Context, h host.Host, in lifecycle.Inputs, m sharedM
 
 	values := map[string]string{}
 	for _, u := range credentialUses(m.fields) {
-		value, err := provider.Values(ctx, u.key(in.Key.Namespace), u.versions(in.Fields.Strings(derivedPins)))
+		value, err := h.Values(ctx, u.key(in.Key.Namespace), u.versions(in.Fields.Strings(derivedPins)))
 		if err != nil {
 			return err
 		}
 		maps.Copy(values, value)
 	}
 	s.ID, s.Options, s.User, s.Password = id, m.fields.Strings("options"), values[ShareUser], values[SharePassword]
-	return sharer.Shares().Mount(ctx, in.ID, s)
+	return h.Shares().Mount(ctx, in.ID, s)
 }
 
 // addShares adds the mounts of shares to the containers, and returns their IDs.
-func addShares(h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (ids []string, err error) {
+func addShares(h stephost.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (ids []string, err error) {
 	for _, m := range sharedMounts(in.Fields) {
-		sharer, ok := h.(host.Sharer)
-		if !ok {
-			return nil, errors.New("this machine can't mount shares")
+		if !h.Has(stephost.Shares) {
+			return nil, stephost.ErrNoShares
 		}
 		id := in.Fields.String(m.output())
-		dir, err := sharer.Shares().Dir(in.ID, id)
+		dir, err := h.Shares().Dir(in.ID, id)
 		if err != nil {
 			return nil, &lifecycle.Error{Code: api.ShareUnavailable, Message: fmt.Sprintf("%s: %v", m.fields.String("share"), err)}
 		}
@@ -209,13 +209,6 @@ func addShares(h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (id
 	return ids, nil
 }
 
-func pruneShares(h host.Host, podID string, keep []string) error {
-	if sharer, ok := h.(host.Sharer); ok {
-		return sharer.Shares().Prune(podID, keep)
-	}
-	return nil
-}
-
 const (
 	// sharePatience is how long after their grace containers may wait for a file server, so that they can write out their files.
 	sharePatience = 15 * time.Second
@@ -225,11 +218,8 @@ const (
 
 // unblockShares lets a pod's containers end although a file server is down, until stop is called. It spares the shares
 // that the pod goes on using.
-func unblockShares(h host.Host, in lifecycle.Inputs, spared []string) (stop func()) {
-	if sharer, ok := h.(host.Sharer); ok {
-		return sharer.Shares().Unblock(in.ID, spared, min(in.Fields.Duration("spec.stop.grace")+sharePatience, maxSharePatience))
-	}
-	return func() {}
+func unblockShares(h stephost.Host, in lifecycle.Inputs, spared []string) (stop func()) {
+	return h.Shares().Unblock(in.ID, spared, min(in.Fields.Duration("spec.stop.grace")+sharePatience, maxSharePatience))
 }
 
 // ParseShare parses the URL of a share.

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -61,16 +62,11 @@ func HasSidecars(f api.Fields) bool {
 // IsSidecar reports whether a container of a spec has the role sidecar.
 func IsSidecar(f api.Fields, container string) bool { return roleOf(f, container) == host.RoleSidecar }
 
-// waker is a host on which pods can sleep.
-type waker interface {
-	WakeDependencies(ctx context.Context, pod api.Key)
-}
-
 // wakeDependencies waits until the pods that a starting pod requires are awake. To the step objects, they were ready all along.
-func wakeDependencies(ctx context.Context, h host.Host, in lifecycle.Inputs) {
+func wakeDependencies(ctx context.Context, h stephost.Host, in lifecycle.Inputs) {
 	starts := !in.Done && !in.Fields.Has(volume.DerivedRestore)
-	if w, ok := h.(waker); ok && starts {
-		w.WakeDependencies(ctx, in.Key)
+	if starts {
+		h.WakeDependencies(ctx, in.Key)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/selector"
@@ -197,7 +198,7 @@ func versions(in lifecycle.Inputs) lifecycle.Outputs {
 
 // addVolumes adds the mounts of volumes and of the machine's directories to the containers. It returns the
 // directories of the volumes.
-func addVolumes(ctx context.Context, h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (dirs []string, err error) {
+func addVolumes(ctx context.Context, h stephost.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (dirs []string, err error) {
 	f := in.Fields
 	for i := range specs {
 		mounts := api.Child("spec.containers", specs[i].Name) + ".mounts"

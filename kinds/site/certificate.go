@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -54,19 +55,18 @@ func certificate() lifecycle.Step {
 		Timeout: 10 * time.Minute,
 		Every:   time.Minute,
 		Retry:   lifecycle.Retry{Base: 30 * time.Second, Max: 15 * time.Minute}, // unless the failure chooses a longer backoff
-		Do:      certify,
+		Do:      stephost.Do(certify),
 
 		FreshBackoff: true,
 	}
 }
 
-func certify(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	certifier, ok := h.(host.Certifier)
-	if !ok {
-		return nil, errors.New("this machine can't order certificates")
+func certify(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if !h.Has(stephost.Certificates) {
+		return nil, stephost.ErrNoCertificates
 	}
 	f := in.Fields
-	expires, err := certifier.Certify(ctx, host.Certificate{
+	expires, err := h.Certify(ctx, host.Certificate{
 		Secret: Secret(in.Key, f), Hosts: f.Strings("spec.hosts"),
 		Email: f.String("spec.tls.acme.email"), Directory: f.String("spec.tls.acme.directory"), Trust: f.String("spec.tls.acme.trust"),
 		EABSecret: f.String(fieldEABSecret),

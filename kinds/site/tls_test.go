@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 )
@@ -121,7 +122,7 @@ func TestAFailingHostIsAFindingOfASiteThatIsReady(t *testing.T) {
 		Hosts: map[string]string{"*.example.com": "it says: no", "removed.example": "no"},
 		Retry: time.Unix(3600, 0), Leftover: "remove the TXT record x: no",
 	}
-	out, err := certify(t.Context(), certifier{short}, kindtest.Inputs(f))
+	out, err := certify(t.Context(), stephost.Adapt(certifier{short}), kindtest.Inputs(f))
 	if err != nil || !out.Has(fieldExpires) {
 		t.Fatalf("%v, %v", out, err)
 	}

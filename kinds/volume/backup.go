@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
@@ -27,7 +28,7 @@ func backups() lifecycle.Loop {
 			Timeout:  long,
 			Retry:    lifecycle.Retry{Base: 10 * time.Second, Max: 30 * time.Minute},
 			Next:     func(f api.Fields, last time.Time) time.Time { return schedule.Of(f, "spec.backup").Next(last) },
-			Do:       host.Do(backUp),
+			Do:       stephost.Do(backUp),
 
 			FreshBackoff: true,
 		}, {
@@ -93,7 +94,7 @@ func deriveBackup(c lifecycle.Cluster, s State, r lifecycle.Result, f api.Fields
 
 // backUp makes a backup if one is due. Otherwise it only checks the credentials. A new volume gets no backup at once,
 // since that would hide the backup that a person is about to restore into it.
-func backUp(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func backUp(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	b, out := Backup(in.Key, in.Fields), in.Previous.Clone()
 	asked := in.Fields.Int(FieldBackup) != out.Int("status.backup.request")
 	b.Create = asked

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 )
@@ -96,7 +97,7 @@ func OwesLastCopy(o *lifecycle.Object, down host.Shutdown) bool {
 // lastAttempts is how often the last copy is tried. The machine is off before the step could be retried.
 const lastAttempts = 3
 
-func sendCopy(ctx context.Context, h host.Host, in lifecycle.Inputs, machine string) (err error) {
+func sendCopy(ctx context.Context, h stephost.Host, in lifecycle.Inputs, machine string) (err error) {
 	for range lastAttempts {
 		_, err = h.Volumes().Send(ctx, input(in), host.Send{To: machine})
 		if err == nil || !in.Fields.Has(derivedShutdown) {

@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
@@ -129,8 +130,8 @@ func keeper() lifecycle.Loop {
 		Portable: []string{"status.generation"},
 		Timeout:  time.Hour,
 		Every:    time.Minute,
-		Do:       host.Do(hold),
-		Undo: host.Undo(func(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
+		Do:       stephost.Do(hold),
+		Undo: stephost.Undo(func(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
 			return h.Volumes().Close(ctx, in.Key, in.ID)
 		}),
 	}, {
@@ -140,7 +141,7 @@ func keeper() lifecycle.Loop {
 		Reads:    reads(),
 		Timeout:  time.Minute,
 		Every:    10 * time.Second,
-		Do: host.Do(func(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+		Do: stephost.Do(func(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 			return nil, h.Volumes().Limit(ctx, input(in))
 		}),
 	}, {
@@ -153,7 +154,7 @@ func keeper() lifecycle.Loop {
 		Portable: []string{"status.copied", fieldEarly, fieldLast}, // a failover continues from one of these
 		Timeout:  long,
 		Next:     nextCopy,
-		Do:       host.Do(copyAll),
+		Do:       stephost.Do(copyAll),
 	}, {
 		Name:     "send",
 		If:       []string{"moving", "sent"}, // the latter, to clear status.sent
@@ -162,7 +163,7 @@ func keeper() lifecycle.Loop {
 		Reads:    reads("status.target", "images", "pods", "setbacks"),
 		Outputs:  []string{"status.sent", fullForMove},
 		Timeout:  long,
-		Do:       host.Do(sendAhead),
+		Do:       stephost.Do(sendAhead),
 	}, {
 		Name:     "vacate",
 		If:       []string{"moving"},
@@ -177,7 +178,7 @@ func keeper() lifecycle.Loop {
 		Reads:    reads("status.target"),
 		Own:      "status.claims",
 		Timeout:  long,
-		Do:       host.Do(transfer),
+		Do:       stephost.Do(transfer),
 	}}
 	steps = append(steps, syncSteps()...)
 	for i := range steps {
@@ -201,12 +202,12 @@ func MaxLoss(f api.Fields) time.Duration {
 	return 2*Every(f) + 15*time.Minute
 }
 
-func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	args := host.Hold{Machine: in.Machine, From: in.Fields.String("next.from"), Silent: in.Fields.Time("status.silent")}
 	args.MaxLoss, args.LastCopy = MaxLoss(in.Fields), in.Fields.Has(derivedFromLast)
 	needed, _ := Lease(in.Fields)
-	if leaser, ok := h.(host.Leaser); ok && needed {
-		l, err := leaser.Leases().Await(ctx, in.ID)
+	if needed {
+		l, err := h.Leases().Await(ctx, in.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -223,7 +224,7 @@ func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outp
 	return out, nil
 }
 
-func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func copyAll(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	if in.Fields.Has(derivedPartners) {
 		return syncCopy(ctx, h, in)
 	}
@@ -257,7 +258,7 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 // roundsAhead is the number of rounds while the pods run. Each one sends the changes during the one before.
 const roundsAhead = 3
 
-func sendAhead(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func sendAhead(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	v, s := input(in), host.Send{To: in.Fields.String("status.target"), Purpose: host.SendAhead, Images: in.Fields.Strings("images")}
 	s.Pods = append([]string{}, in.Fields.Strings("pods")...)
 	if s.To == in.Machine || s.To == "" {
@@ -295,7 +296,7 @@ func vacate(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	return nil, wait
 }
 
-func transfer(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func transfer(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	v := input(in)
 	c, err := h.Volumes().Send(ctx, v, host.Send{To: in.Fields.String("status.target"), Purpose: host.SendLast})
 	if c.Compare(v.Claim) > 0 { // by this attempt, or by one whose result was lost

@@ -3,7 +3,6 @@ package volume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -90,17 +90,14 @@ func syncSteps() []lifecycle.Step {
 		Reads:    reads(fieldSyncMachine, "images"),
 		Timeout:  long,
 		Every:    time.Hour,
-		Do:       host.Do(prefetch),
+		Do:       stephost.Do(prefetch),
 	}}
 }
 
-var errNoSyncer = errors.New("this machine can't keep synchronous volumes")
-
 // syncCopy is the step copy of a synchronous volume.
-func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	syncer, ok := h.Volumes().(host.Syncer)
-	if !ok {
-		return nil, errNoSyncer
+func syncCopy(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if !h.Has(stephost.Sync) {
+		return nil, stephost.ErrNoSync
 	}
 	partners, shutdown := in.Fields.Strings(derivedPartners), in.Fields.String(derivedShutdown)
 	if shutdown != "" {
@@ -110,7 +107,7 @@ func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.
 	if slices.Contains(partners, in.Previous.String(fieldSyncMachine)) {
 		toAdd = nil // report a lost copy first, since reconnecting may take a minute
 	}
-	state, err := syncer.Sync(ctx, input(in), toAdd)
+	state, err := h.Sync(ctx, input(in), toAdd)
 
 	out := lifecycle.Outputs{}
 	maps.Copy(out, in.Previous)
@@ -178,12 +175,8 @@ func awaitSync(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error)
 	return nil, &lifecycle.Pending{Message: message}
 }
 
-func prefetch(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	syncer, ok := h.Volumes().(host.Syncer)
-	if !ok {
-		return nil, errNoSyncer
-	}
-	return nil, syncer.Prefetch(ctx, input(in), in.Fields.String(fieldSyncMachine), in.Fields.Strings("images"))
+func prefetch(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	return nil, h.Prefetch(ctx, input(in), in.Fields.String(fieldSyncMachine), in.Fields.Strings("images"))
 }
 
 // SwapsRoles reports whether an object is a synchronous volume whose copy can take over in a shutdown of its home.

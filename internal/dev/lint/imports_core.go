@@ -50,17 +50,18 @@ func decisionRules() []Rule {
 			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/base/retry", "internal/base/secretname",
 			"internal/diagnose/finding", "internal/base/labels", "internal/spec/device", "internal/spec/lookup", "internal/spec/routing",
 			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
-			"internal/spec/update",
+			"internal/spec/update", "internal/machine/stephost",
 		}},
 		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
 		{Of: "kinds/schedule", Libraries: []string{"github.com/robfig/cron/v3"}, Own: []string{"api"}},
 		{Of: "kinds/site", Libraries: []string{"golang.org/x/net/idna"}, Own: []string{
 			"api", "host", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing", "kinds/...", "lifecycle",
-			"internal/spec/lookup", "netstack", "netstack/service",
+			"internal/spec/lookup", "netstack", "netstack/service", "internal/machine/stephost",
 		}},
 		{Of: "internal/spec/lookup", Own: []string{"api", "lifecycle"}},
 		{Of: "internal/spec/stoporder", Own: []string{"kinds/pod", "lifecycle"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
+		{Of: "internal/machine/stephost", Own: []string{"api", "host", "lifecycle"}},
 	}
 }
 
@@ -69,7 +70,7 @@ func coreRules() []Rule {
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "internal/auth/audit", "kinds", "kinds/custom", "kinds/features", "kinds/namespace",
 			"kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
-			"internal/spec/lookup", "internal/spec/update",
+			"internal/spec/lookup", "internal/spec/update", "internal/machine/stephost",
 		}},
 		{Of: "peer/engine", Own: []string{
 			"api", "crdt", "host", "internal/base/queue", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica",
@@ -84,7 +85,7 @@ func coreRules() []Rule {
 		{Of: "sim", Own: []string{
 			"api", "crdt", "host", "identity", "internal/base/queue", "internal/diagnose/explain", "internal/diagnose/finding",
 			"internal/spec/admit", "kinds/...", "lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault",
-			"volumes/record", "volumes/volumetest", "internal/data/pair", "internal/data/pair/pairtest",
+			"volumes/record", "volumes/volumetest", "internal/data/pair", "internal/data/pair/pairtest", "internal/machine/stephost",
 		}},
 		{Of: "sim/disk", Own: []string{"crdt"}},
 		{Of: "sim/random", Own: []string{"crdt", "quorum"}},

@@ -12,7 +12,7 @@ func daemonRules() []Rule {
 			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/memory",
 			"internal/machine/standby", "internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure",
 			"internal/telemetry/metrics", "internal/telemetry/usage", "kinds/alert", "kinds/config", "kinds/machine", "lifecycle",
-			"internal/data/pair/drbd", "internal/machine/devices", "peer/voters",
+			"internal/data/pair/drbd", "internal/machine/devices", "internal/machine/stephost", "peer/voters",
 			"netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "server", "store", "upgrade", "vault",
 			"volumes",
 			"internal/data/updater",
