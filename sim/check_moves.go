@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
@@ -66,7 +67,7 @@ func (c moveChecker) watch(kind lifecycle.Kind) lifecycle.Kind {
 	decide := step.Decide
 	step.Decide = func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		out, err := decide(v, in)
-		if _, isPlan := v.(lifecycle.Preview); !isPlan && err == nil {
+		if !stepview.IsPlan(v) && err == nil {
 			c.placed(v.Cluster(), in, out.String("status.machine"))
 		}
 		return out, err

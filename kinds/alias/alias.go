@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -53,10 +54,10 @@ func Unique(o *lifecycle.Object) string {
 func token(number uint16) string { return "alias/" + strconv.Itoa(int(number)) }
 
 func holders(v lifecycle.View, token string) []*lifecycle.Object {
-	if index, ok := v.(lifecycle.Holders); ok && token != "" {
-		return index.Holding(token)
+	if token == "" {
+		return nil
 	}
-	return nil
+	return stepview.Holding(v, token)
 }
 
 // WithRival adds [Rival] to the fields that a kind derives.

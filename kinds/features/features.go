@@ -2,6 +2,7 @@ package features
 
 import (
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -71,14 +72,8 @@ func ManagerBehind(c lifecycle.Cluster, level int) string {
 	return firstBehind(c, level, func(machine string) bool { return c.Belongs(machine) && !c.Member(machine).Untrusted })
 }
 
-// upToDate is the part of a cluster that saves reading all machines. It is optional.
-type upToDate interface {
-	// UpToDate reports whether no machine is below [Latest].
-	UpToDate() bool
-}
-
 func firstBehind(c lifecycle.Cluster, level int, counts func(machine string) bool) string {
-	if known, ok := c.(upToDate); ok && level <= Latest() && known.UpToDate() {
+	if level <= Latest() && stepview.UpToDate(c) {
 		return ""
 	}
 	for _, m := range c.Objects("Machine") {

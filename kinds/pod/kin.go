@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/lookup"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -44,22 +45,15 @@ func Kin(f api.Fields) string {
 
 // peek returns the whole pod that a step decides on. Fields that the step doesn't read, such as images, move no pod.
 func peek(v lifecycle.View, pod api.Key) (*lifecycle.Object, bool) {
-	if c, ok := v.Cluster().(lifecycle.Kinship); ok {
-		return c.Peek(pod)
-	}
-	return v.Cluster().Object(pod)
+	return stepview.Peek(v.Cluster(), pod)
 }
 
 // countKin tells the scheduler where the kin of a pod are. The pod may also be a deployment, with the slot of a pod to come.
 // If all its kin are its siblings, the scheduler knows enough.
 func countKin(v lifecycle.View, pod *lifecycle.Object, need *sched.Need, machines []sched.Machine) {
-	c, ok := v.Cluster().(lifecycle.Kinship)
-	if !ok {
-		return
-	}
 	kin := sched.Kin{Seed: Kin(pod.Fields)}
 	owner, owners, on := cmp.Or(pod.Fields.String(fieldParent), pod.Key.String()), 0, map[string]int{}
-	for _, o := range c.Kin(pod.Key.Namespace, kin.Seed) {
+	for _, o := range stepview.Kin(v.Cluster(), pod.Key.Namespace, kin.Seed) {
 		if o.Key != pod.Key {
 			on[machineOf(o)]++
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
@@ -64,10 +65,11 @@ func WaitsFor(status api.Fields) string { return status.String(objectsWaits) }
 
 // required decides whether all objects that the pod requires are up.
 func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	others, ok := v.(lifecycle.Others)
-	if !ok || in.Fields.Has(volume.DerivedRestore) { // the step container has to run, and stop the pod
+	if in.Fields.Has(volume.DerivedRestore) { // the step container has to run, and stop the pod
 		return met, nil
 	}
+
+	others := stepview.Others(v)
 	for _, key := range Required(in.Fields) {
 		s := others.Standing(key)
 		if s.Up || hasStarted(v, in.Fields, key) {
@@ -81,8 +83,7 @@ func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 
 // hasStarted reports whether a required object runs, and that is enough.
 func hasStarted(v lifecycle.View, f api.Fields, key string) bool {
-	starts, ok := v.(lifecycle.Starts)
-	return ok && slices.Contains(f.Strings(whenStarted), key) && starts.Started(key)
+	return slices.Contains(f.Strings(whenStarted), key) && stepview.Started(v, key)
 }
 
 // requirer returns the object whose requirements a pod has, and that others may wait for: its parent, or else the pod.

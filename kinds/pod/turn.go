@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -63,10 +64,9 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 		return t
 	}
 
-	_, isPlan := c.(lifecycle.Preview)
 	held, _ := parent.Field(api.Child(maintenance.FieldTurns, o.Fields[fieldSlot]))
 	t.displacement = machineOf(o) + " " + t.reason
-	t.needed, t.given = true, isPlan || text(held) == t.displacement
+	t.needed, t.given = true, stepview.IsPlan(c) || text(held) == t.displacement
 	return t
 }
 

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/selector"
@@ -122,7 +123,7 @@ func deriveVolumes(o *lifecycle.Object, v lifecycle.Cluster, f api.Fields) {
 
 // versionOf returns the version of a volume's data. In a plan, that includes the generation that a change of sync begins.
 func versionOf(v lifecycle.Cluster, s volume.State) string {
-	if plan, ok := v.(lifecycle.Preview); ok && plan.Edited(s.Key) && s.Sync != s.Claim.Sync {
+	if stepview.Edited(v, s.Key) && s.Sync != s.Claim.Sync {
 		s.Claim.Generation++
 	}
 	return s.Version()
@@ -130,7 +131,7 @@ func versionOf(v lifecycle.Cluster, s volume.State) string {
 
 // leased reports whether a volume's pods need its lease. In a plan, the claim has yet to follow the spec.
 func leased(v lifecycle.Cluster, s volume.State) bool {
-	if plan, ok := v.(lifecycle.Preview); ok && plan.Edited(s.Key) {
+	if stepview.Edited(v, s.Key) {
 		return s.Fields.String("spec.onLoss") == LossFailover
 	}
 	return s.Claim.Leased
@@ -226,6 +227,12 @@ func addVolumes(ctx context.Context, h stephost.Host, in lifecycle.Inputs, specs
 
 // Pods implements [volume.Pods].
 type Pods struct{}
+
+var _ interface {
+	volume.Pods
+	volume.Ties
+	volume.Turns
+} = Pods{}
 
 // Users implements [volume.Pods].
 func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {

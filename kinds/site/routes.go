@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/secret"
 	servicekind "starling.dev/starling/kinds/service"
@@ -161,10 +162,9 @@ func checkRoutes(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 			return nil, e
 		}
 		e.Message = fmt.Sprintf("the site uses %s, but there is no deployment or service of this name", end.name)
-		if others, ok := v.(lifecycle.Others); ok {
-			if near := others.Nearest(api.Key{Kind: "Deployment", Namespace: in.Key.Namespace, Name: end.name}.String(), ""); near != "" {
-				e.Message += "; the nearest that exists is " + near
-			}
+		missing := api.Key{Kind: "Deployment", Namespace: in.Key.Namespace, Name: end.name}
+		if near := stepview.Others(v).Nearest(missing.String(), ""); near != "" {
+			e.Message += "; the nearest that exists is " + near
 		}
 		return nil, e
 	}

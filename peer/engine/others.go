@@ -10,8 +10,6 @@ import (
 	"starling.dev/starling/peer/registry"
 )
 
-var _ lifecycle.Others = (*view)(nil)
-
 // objectTopic is the topic of one object. A change of the object wakes all objects that wait for it.
 func objectTopic(ref crdt.Ref) string { return "object/" + api.Key(ref).String() }
 

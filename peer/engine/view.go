@@ -6,7 +6,11 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/lookup"
+	"starling.dev/starling/internal/spec/stepview"
+	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/kinds/machine"
+	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
 )
@@ -23,7 +27,14 @@ type view struct {
 	forQuery bool
 }
 
-var _ lifecycle.Cluster = (*view)(nil)
+// The kinds find these parts at run time, and would do without one in silence.
+var (
+	_ stepview.Complete = (*view)(nil)
+	_ custom.Registry   = (*view)(nil)
+	_ podkind.Prober    = (*view)(nil)
+	_ lifecycle.Preview = (*planView)(nil)
+	_ lookup.KeyIndexer = (*planView)(nil)
+)
 
 func (v *view) Cluster() lifecycle.Cluster { return v }
 

@@ -15,7 +15,7 @@ func Pure() []string {
 		"api", "host", "kinds/...", "crdt/...", "identity/...", "lifecycle/...", "sched/...", "quorum/...", "rules/...", "peer/...",
 		"internal/spec/admit", "internal/auth/audit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/base/queue",
 		"internal/base/retry", "internal/base/secretname", "volumes/record", "volumes/volumetest", "internal/base/labels", "internal/spec/lookup",
-		"internal/spec/stoporder", "internal/machine/stephost",
+		"internal/spec/stoporder", "internal/machine/stephost", "internal/spec/stepview",
 		"internal/diagnose/alerting/decide", "internal/diagnose/rules/...", "netstack", "netstack/xlat", "netstack/dns64",
 		"internal/data/pair", "internal/data/pair/pairtest",
 	}
