@@ -13,6 +13,7 @@ import (
 type idleHost struct {
 	facts   host.MachineFacts
 	volumes host.Volumes // may be nil
+	loops   host.LoopCaller
 }
 
 func newHost(address string) *idleHost {
@@ -25,6 +26,8 @@ func (h *idleHost) Images() host.Images         { return images{} }
 func (h *idleHost) Containers() host.Containers { return containers{} }
 func (h *idleHost) Network() host.Network       { return network{} }
 func (h *idleHost) Facts() host.Facts           { return h }
+
+func (h *idleHost) CustomLoops() host.LoopCaller { return h.loops }
 
 func (h *idleHost) Volumes() host.Volumes {
 	if h.volumes == nil {

@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
+	"starling.dev/starling/server"
 	"starling.dev/starling/store"
 )
 
@@ -47,6 +48,7 @@ type Rig struct {
 	Driver   *peer.Driver
 	verifier *peer.Verifier
 	log      *identity.Log
+	programs *server.Programs
 	// send sends the loop's frames. If it is nil, they are dropped.
 	send func(crdt.MachineID, []byte) error
 
@@ -72,11 +74,12 @@ func Open(cfg Config) (*Rig, error) {
 	}
 	r := &Rig{
 		cfg: cfg, name: MachineName(cfg.Machine), Store: s, log: log, verifier: peer.NewVerifier(crdt.VerifyEd25519),
-		Ready: make(chan struct{}),
+		programs: server.NewPrograms(), Ready: make(chan struct{}),
 	}
 	r.verifier.Update(log.Snapshot()) // connections may come before the core is open
 	idle := newHost(fmt.Sprintf("192.0.2.%d", cfg.Machine))
 	idle.volumes = cfg.Volumes
+	idle.loops = r.programs
 	r.Driver, err = peer.NewDriver(peer.DriverConfig{Open: r.open, Transport: r, Host: idle, Verifier: r.verifier, Logger: cfg.Logger})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())

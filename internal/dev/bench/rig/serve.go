@@ -16,7 +16,7 @@ import (
 func (r *Rig) Serve(socket string) error {
 	s, err := server.New(server.Config{
 		Driver: r.Driver, Runtime: nothing{}, Network: nothing{}, Members: nothing{}, Key: KeyOf(r.name),
-		Addresses: func(context.Context) ([]string, error) { return nil, nil }, Logger: r.cfg.Logger,
+		Addresses: func(context.Context) ([]string, error) { return nil, nil }, Programs: r.programs, Logger: r.cfg.Logger,
 	})
 	if err != nil {
 		return err
