@@ -10,8 +10,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/internal/data/preflight"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
@@ -51,7 +51,10 @@ func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) 
 	request := &apiv1.ApplyRequest{
 		Edits: edits, Message: cmp.Or(note, "deploy"), Author: s.Author, Snapshot: s.Snapshot, NoSnapshot: s.NoSnapshot,
 	}
-	done, err := volumes.Apply(ctx, s.Peer, request, s.Say)
+	if err := preflight.Snapshots(ctx, s.Peer, request, s.Say); err != nil {
+		return err
+	}
+	done, err := s.Peer.Apply(ctx, request)
 	if err != nil {
 		return err
 	}

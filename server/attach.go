@@ -9,10 +9,10 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/server/internal/loops"
 )
 
@@ -26,7 +26,8 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 	}
 	if len(req.GetSteps()) > 0 && !s.declaredElsewhere(ctx, req) {
 		declaring, message := access.Declaration(ctx, req.GetLoop())
-		if _, err := s.changes.Write(declaring, "loop-"+req.GetLoop(), message, loops.StepEdits(req), admit.Apply); err != nil {
+		set := changes.Set{Author: "loop-" + req.GetLoop(), Message: message, Edits: loops.StepEdits(req)}
+		if _, err := s.changes.Write(declaring, set); err != nil {
 			return err
 		}
 	}

@@ -27,10 +27,8 @@ type parts struct {
 	inspector    inspect.Inspector
 	secrets      secrets.Checker
 	changes      changes.Writer
-	snapshots    snapshots.Taker
 	restorer     snapshots.Restorer
 	losses       inquiry.Planner
-	planner      changes.Planner
 	roster       machines.Roster
 	enabler      users.Enabler
 }
@@ -54,15 +52,10 @@ func (s *Server) assemble() *Server {
 	s.secrets = secrets.Checker{Read: s.read, Vault: cfg.Vault, Self: s.self, Client: s.memberClient, Alone: s.forMachines}
 	s.changes = changes.Writer{
 		Core: cfg.Driver, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges, Trail: s.trail, Secrets: s.secrets,
-		Volumes: s.Volumes, Warn: cfg.Warn,
+		Read: s.read, Snapshots: snapshots.Taker{TakeOn: s.takeSnapshotOn, DiscardOn: s.discardData}, Volumes: s.Volumes, Warn: cfg.Warn,
 	}
 
-	s.snapshots = snapshots.Taker{
-		Read: s.read, Changes: s.changes, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges,
-		TakeOn: s.takeSnapshotOn, Discard: s.discardData,
-	}
-	s.planner = changes.Planner{Read: s.read, Writer: s.changes, Snapshots: s.snapshots}
-	s.restorer = snapshots.Restorer{Read: s.read, Changes: s.changes, Privileges: s.privileges, Volumes: s.Volumes}
+	s.restorer = snapshots.Restorer{Read: s.read, Privileges: s.privileges, Volumes: s.Volumes}
 	s.losses = inquiry.Planner{
 		Read: s.read, Images: s.Images, Volumes: s.Volumes, CheckSecret: s.secrets.Check, Findings: s.board.All,
 		Refresh: func(ctx context.Context) error { return s.board.Refresh(ctx, observe.Scope{}) },

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/server/internal/present"
 )
 
@@ -26,10 +27,18 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 		return nil, err
 	}
 
-	out, err := s.changes.Write(ctx, req.GetAuthor(), cmp.Or(req.GetMessage(), change.Message), change.Edits, change.Mode)
+	out, err := s.writeRollback(ctx, req, change)
+	if err == nil {
+		s.nameRestored(ctx, out.Outcomes, change.Edits)
+	}
+	return out, err
+}
+
+func (s *Server) writeRollback(ctx context.Context, req *apiv1.RollbackRequest, change rollback.Change) (*apiv1.ApplyResponse, error) {
+	set := changes.Set{Author: req.GetAuthor(), Message: cmp.Or(req.GetMessage(), change.Message), Edits: change.Edits, Mode: change.Mode}
+	out, err := s.changes.Write(ctx, set)
 	if err == nil {
 		out.Warnings = append(out.Warnings, change.Warnings...)
-		s.nameRestored(ctx, out.Outcomes, change.Edits)
 	}
 	return out, err
 }
@@ -53,7 +62,19 @@ func rollbackOf(c *peer.Core, req *apiv1.RollbackRequest) (rollback.Change, *api
 
 // RollbackWithData restores the specs and the data from before a change set with snapshots, or only says what that would do.
 func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
-	return s.restorer.Restore(ctx, req)
+	change, out, err := s.restorer.Plan(ctx, req.GetRollback())
+	if err != nil || req.GetPlan() {
+		return out, err
+	}
+
+	out.Applied, err = s.writeRollback(ctx, req.GetRollback(), change)
+	if err != nil {
+		return nil, err
+	}
+	out.Applied.Outcomes = slices.DeleteFunc(out.Applied.Outcomes, func(o *apiv1.Outcome) bool {
+		return !slices.ContainsFunc(out.Specs, func(spec *apiv1.Outcome) bool { return wire.KeyOf(spec.GetKey()) == wire.KeyOf(o.GetKey()) })
+	})
+	return out, nil
 }
 
 // nameRestored adds to the outcomes of a rollback which revisions are back, and what that has changed.

@@ -5,11 +5,24 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/data/updater"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/changes"
+	"starling.dev/starling/volumes/record"
 )
 
 // CommitUpdate writes a change of the peer's updater. It checks no rights.
 func CommitUpdate(ctx context.Context, s *Server, change updater.Change) error {
-	return updater.Committer{Snapshots: s.snapshots, StatusOn: s.statusOn}.Commit(ctx, change)
+	voters := updater.Voters{Read: s.read, StatusOn: s.statusOn}
+	set := changes.Set{
+		Author: updater.Author, Message: change.Message, Edits: []peer.Edit{change.Edit}, TagPrefix: record.UpdateTag,
+		Precondition: func(ctx context.Context) error { return voters.Confirm(ctx, change.Edit.Key) },
+	}
+	if change.Snapshot {
+		set.Snapshots = changes.AllSnapshots
+	}
+
+	_, err := s.changes.Write(ctx, set)
+	return err
 }
 
 // statusOn is like Status, on any machine.

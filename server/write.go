@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/changes"
 )
 
 // Apply writes a change set.
@@ -19,7 +20,21 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 	if err != nil {
 		return nil, wire.Error(err)
 	}
-	return s.snapshots.Apply(ctx, req, edits)
+	if req.GetSnapshot() && req.GetNoSnapshot() {
+		return nil, wire.Error(api.Errorf(api.Invalid, "the request asks for snapshots and for none"))
+	}
+	return s.changes.Write(ctx, setOf(req, edits))
+}
+
+func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
+	set := changes.Set{Author: req.GetAuthor(), Message: req.GetMessage(), Edits: edits, Snapshots: changes.DefaultSnapshots}
+	switch {
+	case req.GetNoSnapshot():
+		set.Snapshots = changes.NoSnapshots
+	case req.GetSnapshot():
+		set.Snapshots = changes.AllSnapshots
+	}
+	return set
 }
 
 func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
@@ -72,5 +87,5 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	if err != nil {
 		return nil, wire.Error(err)
 	}
-	return s.planner.Plan(ctx, req, edits)
+	return s.changes.Plan(ctx, setOf(req, edits))
 }

@@ -2,40 +2,12 @@ package volumes
 
 import (
 	"context"
-	"strings"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/kinds/volume"
 )
-
-// Apply writes a change set. If that asks for snapshots, it first says which ones are taken.
-func Apply(ctx context.Context, peer *client.Client, req *apiv1.ApplyRequest, say func(string, ...any)) (*apiv1.ApplyResponse, error) {
-	if req.GetSnapshot() {
-		plan, err := Plan(ctx, peer, req)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range plan.GetSnapshots() {
-			if s.GetProblem() == "" { // the call below reports a problem
-				say("taking a %s", strings.TrimSpace(text.Snapshots([]*apiv1.VolumeSnapshot{s})))
-			}
-		}
-	}
-	return peer.Apply(ctx, req)
-}
-
-// Plan plans a change set. It fails if that asks for snapshots, and the peer would ignore that.
-func Plan(ctx context.Context, peer *client.Client, req *apiv1.ApplyRequest) (*apiv1.PlanResponse, error) {
-	plan, err := peer.Plan(ctx, req)
-	if err == nil && req.GetSnapshot() && !plan.GetTakesSnapshots() {
-		return nil, api.Errorf(api.Invalid, "the peer of %s is too old for --snapshot; nothing was changed. Run `peer upgrade`",
-			plan.GetView().GetMachine())
-	}
-	return plan, err
-}
 
 // AwaitRestore waits until the volume continues from the data that a rollback has asked for.
 func (v Volume) AwaitRestore(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -96,6 +97,15 @@ func headOf(c *peer.Core, key api.Key) (head crdt.ID) {
 func (p Plan) Marks() (edits []peer.Edit) {
 	for _, t := range p.Takes {
 		edits = append(edits, Mark(t.Volume, volume.Snapshot{}))
+	}
+	return edits
+}
+
+// Edits returns the whole change set: the marks of its snapshots, and then its own edits. Those without a base get their head.
+func (p Plan) Edits(marks, own []peer.Edit) []peer.Edit {
+	edits := slices.Concat(marks, own)
+	for i, e := range edits {
+		edits[i].Base = cmp.Or(e.Base, p.Heads[e.Key])
 	}
 	return edits
 }

@@ -18,54 +18,43 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Restorer rolls back change sets together with their data.
+// Restorer plans the rollback of change sets together with their data.
 type Restorer struct {
 	Read       sources.Read
-	Changes    Writer
 	Privileges *access.Privileges
 	// Volumes lists the data of all reachable machines.
 	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
 }
 
-// Restore restores the specs and the data from before a change set with snapshots, or only says what that would do.
-func (r Restorer) Restore(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
-	which := req.GetRollback()
-	if len(which.GetOnly()) > 0 {
-		return nil, wire.Error(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
+// Plan returns the change that restores the specs and the data from before a change set with snapshots, and its description.
+func (r Restorer) Plan(ctx context.Context, req *apiv1.RollbackRequest) (rollback.Change, *apiv1.RollbackWithDataResponse, error) {
+	if len(req.GetOnly()) > 0 {
+		return rollback.Change{}, nil, wire.Error(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
 	}
 	data, err := r.Volumes(ctx, &apiv1.VolumesRequest{}) // first, since it takes long, and the edits must be fresh
 	if err != nil {
-		return nil, err
+		return rollback.Change{}, nil, err
 	}
 
 	var point rollback.Point
 	var restore rollback.Restore
 	now := time.Now()
 	err = r.Read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if point, fault = findPoint(ctx, c, which); fault != nil {
+		if point, fault = findPoint(ctx, c, req); fault != nil {
 			return fault
 		}
 		restore, fault = rollback.WithData(c, point, rand.Text(), now)
 		return cmp.Or(fault, r.Privileges.MayWrite(access.CallerOf(ctx), c, restore.Edits))
 	})
 	if err != nil {
-		return nil, err
+		return rollback.Change{}, nil, err
 	}
 
+	change := rollback.Change{Mode: admit.Apply, Message: "roll back change set " + point.Set + " with its data"}
+	change.Edits, change.Warnings = rollback.AsUndo(restore.Edits)
 	out := restoreTo(point, restore, now)
-	if out.Snapshots, err = locateSnapshots(point, data); err != nil || req.GetPlan() {
-		return out, wire.Error(err)
-	}
-	edits, warnings := rollback.AsUndo(restore.Edits)
-	message := cmp.Or(which.GetMessage(), "roll back change set "+point.Set+" with its data")
-	if out.Applied, err = r.Changes.Write(ctx, which.GetAuthor(), message, edits, admit.Apply); err != nil {
-		return nil, err
-	}
-	out.Applied.Warnings = append(out.Applied.Warnings, warnings...)
-	out.Applied.Outcomes = slices.DeleteFunc(out.Applied.Outcomes, func(o *apiv1.Outcome) bool {
-		return !slices.ContainsFunc(restore.Specs, func(e peer.Edit) bool { return e.Key == wire.KeyOf(o.GetKey()) })
-	})
-	return out, nil
+	out.Snapshots, err = locateSnapshots(point, data)
+	return change, out, wire.Error(err)
 }
 
 // findPoint returns the point that a request names. It fails unless the caller may change its volumes.

@@ -1,75 +1,28 @@
 package snapshots
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/data/rollback"
-	"starling.dev/starling/internal/machine/sources"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
-// Writer checks the caller's rights to edits, and writes them as one change set.
-type Writer interface {
-	Write(ctx context.Context, by, message string, edits []peer.Edit, mode admit.Mode) (*apiv1.ApplyResponse, error)
-}
-
-// Taker takes the snapshots of change sets.
+// Taker takes the snapshots of change sets. It checks no rights.
 type Taker struct {
-	Read       sources.Read
-	Changes    Writer
-	Vault      admit.Vault
-	Authors    access.Authors
-	Privileges *access.Privileges
-	// TagPrefix begins the tags of the snapshots. It is empty for those of people.
-	TagPrefix string
 	// TakeOn passes a request to any machine, this one included.
 	TakeOn func(ctx context.Context, machine string, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error)
-	// Discard deletes data on any machine, whatever the caller's rights.
-	Discard func(context.Context, *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error)
-}
-
-// Apply takes the snapshots that edits need. It writes the edits only if all succeed.
-func (t Taker) Apply(ctx context.Context, req *apiv1.ApplyRequest, edits []peer.Edit) (*apiv1.ApplyResponse, error) {
-	plan, err := t.plan(ctx, req, edits)
-	if err != nil {
-		return nil, err
-	}
-	taken, marks, err := t.take(ctx, plan)
-	if err != nil {
-		return nil, err
-	}
-
-	edits = append(marks, edits...)
-	for i, e := range edits {
-		edits[i].Base = cmp.Or(e.Base, plan.Heads[e.Key])
-	}
-	out, err := t.Changes.Write(ctx, req.GetAuthor(), req.GetMessage(), edits, admit.Apply)
-	if err != nil {
-		if ctx.Err() == nil { // otherwise the change may have been written
-			t.discard(ctx, taken)
-		}
-		return nil, err
-	}
-	out.Snapshots, out.Warnings = taken, append(out.Warnings, plan.Warnings...)
-	for _, o := range out.GetOutcomes() {
-		o.Result = plan.Result(wire.KeyOf(o.GetKey()), o.GetResult())
-	}
-	out.Outcomes = slices.DeleteFunc(out.Outcomes, func(o *apiv1.Outcome) bool { return o.GetResult() == "" })
-	return out, nil
+	// DiscardOn deletes data on any machine, whatever the caller's rights.
+	DiscardOn func(context.Context, *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error)
 }
 
 // each calls the home of each volume, all at once. It returns the answers in the order of the volumes, with errors as problems.
@@ -122,8 +75,8 @@ func checkRoom(list []*apiv1.VolumeSnapshot) {
 	}
 }
 
-// take takes all snapshots or none. It returns them with the edits that record them.
-func (t Taker) take(ctx context.Context, p rollback.Plan) (taken []*apiv1.VolumeSnapshot, marks []peer.Edit, err error) {
+// Take takes all snapshots or none. It returns them with the edits that record them. prefix begins their tag.
+func (t Taker) Take(ctx context.Context, p rollback.Plan, prefix string) (taken []*apiv1.VolumeSnapshot, marks []peer.Edit, err error) {
 	if len(p.Takes) == 0 {
 		return nil, nil, nil
 	}
@@ -131,10 +84,10 @@ func (t Taker) take(ctx context.Context, p rollback.Plan) (taken []*apiv1.Volume
 		return nil, nil, err
 	}
 
-	tag, began := t.TagPrefix+rand.Text(), time.Now()
+	tag, began := prefix+rand.Text(), time.Now()
 	taken = t.each(ctx, p, tag)
 	if err := snapshotsFailed(taken); err != nil {
-		t.discard(ctx, taken)
+		t.Discard(ctx, taken)
 		return nil, nil, err
 	}
 	for i, s := range taken {
@@ -158,14 +111,14 @@ func snapshotsFailed(list []*apiv1.VolumeSnapshot) error {
 	return wire.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), remedy))
 }
 
-// discard deletes the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the
+// Discard deletes the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the
 // caller may have lost the right to the volumes meanwhile.
-func (t Taker) discard(ctx context.Context, list []*apiv1.VolumeSnapshot) {
+func (t Taker) Discard(ctx context.Context, list []*apiv1.VolumeSnapshot) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), costWithin)
 	defer cancel()
 	for _, s := range list {
 		if s.GetName() != "" {
-			_, _ = t.Discard(ctx, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
+			_, _ = t.DiscardOn(ctx, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
 		}
 	}
 }

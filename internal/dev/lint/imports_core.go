@@ -15,7 +15,7 @@ func userRules() []Rule {
 		{Of: "client/secrets", Own: []string{
 			"api", "api/v1", "client", "internal/spec/envfile", "kinds/secret", "internal/spec/routing", "internal/spec/textfile",
 		}},
-		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "kinds/volume"}},
+		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "internal/data/preflight", "kinds/volume"}},
 		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "kinds/..."}},
 		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},
 		{Of: "compose", Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"}, Own: []string{
@@ -33,7 +33,7 @@ func userRules() []Rule {
 		{
 			Of:        "deploy",
 			Libraries: slices.Concat(registry, []string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}),
-			Own:       []string{"api", "api/v1", "client", "client/text", "client/volumes", "compose", "kinds/..."},
+			Own:       []string{"api", "api/v1", "client", "client/text", "compose", "internal/data/preflight", "kinds/..."},
 		},
 	}
 }

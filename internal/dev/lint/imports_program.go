@@ -101,7 +101,7 @@ func serverRules() []Rule {
 		{Of: "server/internal/changes", Own: []string{
 			"api", "api/v1", "host", "internal/auth/access", "internal/auth/trail", "internal/machine/sources", "internal/spec/admit",
 			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
-			"internal/data/rollback", "internal/data/snapshots",
+			"internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding",
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
@@ -131,6 +131,7 @@ func programRules() []Rule {
 		},
 		{Of: "cmd/peer/internal/command", Libraries: slices.Concat(wire, []string{"github.com/spf13"}), Own: []string{
 			"api", "api/v1", "client/...", "cmd/peer/internal/terminal", "compose", "internal/auth/login", "kinds/...", "remote",
+			"internal/data/preflight",
 		}},
 		{Of: "cmd/...", Libraries: []string{everything}, Own: []string{everything}},
 		{Of: "cmd/peer/internal/web", Libraries: slices.Concat(wire, []string{"github.com/coder/websocket"}), Own: []string{

@@ -135,15 +135,16 @@ func dataRules() []Rule {
 			"peer/engine",
 		}},
 		{Of: "internal/data/updater", Own: []string{
-			"api", "api/v1", "crdt", "internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding", "internal/spec/admit",
+			"api", "api/v1", "crdt", "internal/data/rollback", "internal/machine/sources", "internal/diagnose/finding", "internal/spec/admit",
 			"internal/spec/update", "internal/spec/wire", "kinds/deployment", "kinds/pod", "kinds/schedule", "lifecycle", "peer", "volumes/record",
 			"internal/auth/access",
 		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
 		{Of: "internal/data/snapshots", Own: []string{
-			"api", "api/v1", "internal/auth/access", "internal/data/rollback", "internal/diagnose/finding", "internal/machine/sources",
-			"internal/spec/admit", "internal/spec/wire", "peer", "vault", "volumes",
+			"api", "api/v1", "internal/auth/access", "internal/data/rollback", "internal/machine/sources",
+			"internal/spec/admit", "internal/spec/wire", "peer", "volumes",
 		}},
+		{Of: "internal/data/preflight", Own: []string{"api", "api/v1", "client", "client/text"}},
 	}
 }
 

@@ -1,3 +1,3 @@
-// Package changes takes people's edits to the log: it checks the caller's rights, seals secrets, writes, and collects the warnings.
-// Start reading at [Writer.Write].
+// Package changes takes a change set to the log, whoever began it: an apply, a rollback, an automatic update, or a custom loop.
+// [Writer.Write] lists the stages, and [Writer.Plan] predicts their effects.
 package changes

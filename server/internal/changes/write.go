@@ -9,6 +9,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
@@ -24,39 +25,93 @@ type Core interface {
 	Write(context.Context, peer.Write) (peer.Answer, error)
 }
 
-// Writer writes change sets.
+// Writer plans and writes change sets.
 type Writer struct {
 	Core       Core
+	Read       sources.Read
 	Vault      *vault.Follower
 	Authors    access.Authors
 	Privileges *access.Privileges
 	Trail      *trail.Trail
 	Secrets    secrets.Checker
+	Snapshots  snapshots.Taker
 	// Volumes lists the data of all reachable machines.
 	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
 	// Warn returns the surprises in an edit that only the parts of a machine can tell. It may be nil.
 	Warn func(lifecycle.Edited) []string
 }
 
-// Write completes, seals and writes edits.
-func (w Writer) Write(ctx context.Context, by, message string, edits []peer.Edit, mode admit.Mode) (*apiv1.ApplyResponse, error) {
-	caller := access.CallerOf(ctx)
-	who, fault := w.Authors.Of(ctx, by)
-	if fault = cmp.Or(fault, caller.MayEdit(edits)); fault != nil {
-		return nil, wire.Error(fault)
+// Write takes a change set through its stages. If one fails, nothing is written, and the snapshots are discarded.
+func (w Writer) Write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, err error) {
+	// 1. Choose the snapshots, and take all or none. The change set records them.
+	wanted, err := w.chooseSnapshots(ctx, set)
+	if err != nil {
+		return nil, err
 	}
+	taken, marks, err := w.Snapshots.Take(ctx, wanted, set.TagPrefix)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil && ctx.Err() == nil { // after the context's end, the change may have been written
+			w.Snapshots.Discard(ctx, taken)
+		}
+	}()
+	edits := wanted.Edits(marks, set.Edits)
+
+	// 2. Check the precondition, and the caller's rights.
+	if set.Precondition != nil {
+		if err := set.Precondition(ctx); err != nil {
+			return nil, err
+		}
+	}
+	author, err := w.authorize(ctx, set.Author, edits)
+	if err != nil {
+		return nil, err
+	}
+
+	// 3. Complete the edits, and seal their secrets.
+	writing := ctx
 	if admit.Seals(edits) {
 		w.Vault.Writing.Lock()
 		defer w.Vault.Writing.Unlock()
-		ctx = context.WithoutCancel(ctx) // the change must not be written after the unlock
+		writing = context.WithoutCancel(ctx) // the change must not be written after the unlock
 	}
-	p, err := admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random}, edits, mode)
-	if err == nil && len(p.Items) > 0 {
-		err = w.Vault.Put(p.Items...)
+	prepared, err := w.prepare(writing, edits, set.Mode)
+	if err == nil && len(prepared.Items) > 0 {
+		err = w.Vault.Put(prepared.Items...)
 	}
 	if err != nil {
 		return nil, wire.Error(err)
 	}
+
+	// 4. Have the core check the edits, and write them to the log.
+	out, err = w.commit(writing, author, set.Message, prepared)
+	if err != nil {
+		return nil, err
+	}
+
+	// 5. Wait for other machines to store the secrets, and complete the answer.
+	w.Secrets.Confirm(writing, out)
+	reportSnapshots(out, wanted, taken)
+	return out, nil
+}
+
+// authorize returns the author for the history. It fails unless the caller's roles permit the edits.
+func (w Writer) authorize(ctx context.Context, by string, edits []peer.Edit) (string, error) {
+	author, fault := w.Authors.Of(ctx, by)
+	if fault = cmp.Or(fault, access.CallerOf(ctx).MayEdit(edits)); fault != nil {
+		return "", wire.Error(fault)
+	}
+	return author, nil
+}
+
+func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode) (admit.Prepared, error) {
+	return admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random}, edits, mode)
+}
+
+// commit hands prepared edits to the core, and returns its answer with the warnings.
+func (w Writer) commit(ctx context.Context, who, message string, p admit.Prepared) (*apiv1.ApplyResponse, error) {
 	var a peer.Answer
 	var origin string
 	if len(p.Edits) > 0 {
@@ -65,7 +120,7 @@ func (w Writer) Write(ctx context.Context, by, message string, edits []peer.Edit
 	warnings, err := w.Warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
-			refusal = w.Privileges.MayWeaken(caller, c, p.Edits)
+			refusal = w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits)
 			return refusal == nil && look(c)
 		}
 		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Audit: origin, Look: permitted})
@@ -87,7 +142,6 @@ func (w Writer) Write(ctx context.Context, by, message string, edits []peer.Edit
 		out.Outcomes = append(out.Outcomes, present.Outcome(o))
 		out.Warnings = append(out.Warnings, o.Warnings...)
 	}
-	w.Secrets.Confirm(ctx, out)
 	return out, nil
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/internal/data/preflight"
 )
 
 const applyHelp = "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\n" +
@@ -55,7 +55,10 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 			}
 			req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.Conn.Author()}
 			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
-			done, err := volumes.Apply(cmd.Context(), c.Conn.Peer(), req, c.Term.Say)
+			if err := preflight.Snapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
+				return located(err, specs)
+			}
+			done, err := c.Conn.Peer().Apply(cmd.Context(), req)
 			switch {
 			case err != nil:
 				return located(err, specs)

@@ -1,0 +1,33 @@
+package changes
+
+import (
+	"context"
+
+	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/peer"
+)
+
+// Set is a change set that is yet to be written.
+type Set struct {
+	// Author is the name that the request gives. The history has the one that access.Authors derives from it and from the caller.
+	Author  string
+	Message string
+	Edits   []peer.Edit
+	Mode    admit.Mode
+
+	Snapshots Snapshots
+	// TagPrefix begins the tags of the snapshots. It is empty for those of people.
+	TagPrefix string
+	// Precondition runs after the snapshots, which may take long. Its error cancels the write. Optional.
+	Precondition func(context.Context) error
+}
+
+// Snapshots selects which of the volumes that a change set affects get a snapshot first.
+type Snapshots uint8
+
+// The selections.
+const (
+	NoSnapshots      Snapshots = iota
+	DefaultSnapshots           // of the volumes with snapshots.always
+	AllSnapshots
+)
