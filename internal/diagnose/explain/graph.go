@@ -133,6 +133,8 @@ func (e *Explainer) machinesOf(nodes []engine.Seen) []string {
 
 // Machines returns the machines whose observations concern an object, sorted. all is true if every machine's do.
 func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
+	defer clear(e.owned) // they lack the hints that Why asks the kinds for
+
 	nodes := e.graphOf(key)
 	for _, machine := range e.machinesOf(nodes) {
 		names = append(names, machine)
