@@ -41,6 +41,7 @@ func (d *Daemon) buildServer(context.Context) (err error) {
 func (d *Daemon) serverConfig() server.Config {
 	backups := &home.BackupWriter{Version: d.cfg.Version, Home: d.home, Core: d.core, Vault: d.vault}
 	collectors := d.newCollectors()
+	collectors.Doctor = d.newDoctor(collectors.Links)
 	return server.Config{
 		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.pods.NeededImages, d.sleeper},
 		Network: d.newServerNetwork(collectors), Members: d.mesh.Transport, Ping: d.mesh.Ping, Elsewhere: d.mesh.Elsewhere,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/daemon/internal/podnet"
@@ -17,7 +18,6 @@ import (
 type serverNetwork struct {
 	podnet.Dialer    // Dial, Behind
 	tunnels.Reporter // Tunnels
-	*facts.Doctor    // Findings
 	*facts.Traffic   // Health
 	distances
 
@@ -37,10 +37,13 @@ var _ distances = serverNetwork{}
 
 func (d *Daemon) newServerNetwork(collectors facts.Collectors) serverNetwork {
 	return serverNetwork{
-		Dialer: d.podDialer(), Reporter: tunnels.Reporter{Device: d.tunnels}, Doctor: d.newDoctor(collectors.Links), Traffic: collectors.Traffic,
+		Dialer: d.podDialer(), Reporter: tunnels.Reporter{Device: d.tunnels}, Traffic: collectors.Traffic,
 		distances: &d.mesh, kernel: d.network, nat64: &d.nat64, follower: d.follower,
 	}
 }
+
+// Findings returns none. The daemon's checks are typed, and all come through [server.Config.Checks].
+func (serverNetwork) Findings(context.Context) ([]*apiv1.Finding, error) { return nil, nil }
 
 func (n serverNetwork) State(ctx context.Context) (string, error) {
 	text, err := n.kernel.State(ctx)

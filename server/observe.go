@@ -76,6 +76,7 @@ func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.Doc
 	if err != nil {
 		return nil, err
 	}
-	out.Findings, err = s.inspector.Doctor(ctx, self, s.forMachines)
+	found, err := s.inspector.Doctor(ctx, self, s.forMachines)
+	out.Findings = observe.Report(found)
 	return out, err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/kinds/pod"
@@ -13,10 +12,12 @@ import (
 
 // Check returns the check that tells which pods lack a port at 127.0.0.1.
 func (r *Relays) Check() observe.Check {
-	return observe.Check{Name: "the ports at 127.0.0.1", Changed: r.changed, Run: r.findings}
+	check := observe.NewCheck("the ports at 127.0.0.1", 0, r.findings)
+	check.Changed = r.changed
+	return check
 }
 
-func (r *Relays) findings(context.Context) ([]*apiv1.Finding, error) {
+func (r *Relays) findings(context.Context) ([]finding.Finding, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -28,7 +29,7 @@ func (r *Relays) findings(context.Context) ([]*apiv1.Finding, error) {
 			Remedy:   finding.Advise("Choose another port, or free this one; it then opens within about a minute."),
 		})
 	}
-	return observe.Report(list), nil
+	return list, nil
 }
 
 // Warn returns a warning for each port at 127.0.0.1 that an edit asks for, and that is in use on this machine, whose name is given.

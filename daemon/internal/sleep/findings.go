@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/kinds/pod"
@@ -14,10 +13,12 @@ import (
 
 // Check returns the check that tells which pods sleep, and which can't sleep or wake.
 func (s *Sleeper) Check() observe.Check {
-	return observe.Check{Name: "the sleep of pods", Changed: s.changed, Run: s.findings}
+	check := observe.NewCheck("the sleep of pods", 0, s.findings)
+	check.Changed = s.changed
+	return check
 }
 
-func (s *Sleeper) findings(context.Context) ([]*apiv1.Finding, error) {
+func (s *Sleeper) findings(context.Context) ([]finding.Finding, error) {
 	var list []finding.Finding
 	s.mu.Lock()
 	for _, t := range s.pods {
@@ -28,7 +29,7 @@ func (s *Sleeper) findings(context.Context) ([]*apiv1.Finding, error) {
 	s.mu.Unlock()
 
 	slices.SortFunc(list, func(a, b finding.Finding) int { return a.Object.Compare(b.Object) })
-	return observe.Report(list), nil
+	return list, nil
 }
 
 // findingOf returns the finding about a pod. It has no code if there is nothing to say.

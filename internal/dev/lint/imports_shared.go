@@ -24,7 +24,7 @@ func diagnoseRules() []Rule {
 		}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy", "internal/base/secretname"}},
 		{Of: "internal/diagnose/inspect", Own: []string{
-			"api", "api/v1", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/finding",
+			"api", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/finding",
 			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/machine/sources", "peer",
 		}},
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},

@@ -109,7 +109,7 @@ func judgeAttempts(t *testing.T, d *service.Directory, self string, in []policy.
 	if err != nil {
 		t.Fatal(err)
 	}
-	return observe.Report(list)
+	return observe.Report(observe.ForDoctor(list))
 }
 
 func clientAndServers(client, db, front netip.Addr) *service.Directory {

@@ -10,6 +10,7 @@ import (
 
 // Collectors holds the sources of a machine's checks.
 type Collectors struct {
+	Doctor     *Doctor
 	Containers *Containers
 	Storage    *Storage
 	Traffic    *Traffic
@@ -23,9 +24,10 @@ type Collectors struct {
 	Advice, Updates, Shipping, Metrics func(context.Context) ([]finding.Finding, error)
 }
 
-// Checks returns what this machine observes beside the findings of [Doctor.Findings].
+// Checks returns what this machine observes.
 func (c Collectors) Checks() []observe.Check {
 	return keepingRunCauses(c.Containers.Core, []observe.Check{
+		observe.NewCheck("the machine", time.Minute, c.Doctor.findings),
 		c.Faults,
 		observe.NewCheck("the ports of pods", 30*time.Second, c.Network.checkPorts),
 		c.Containers.limits(c.Network),

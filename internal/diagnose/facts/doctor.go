@@ -8,9 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/apparmor"
 	"starling.dev/starling/internal/machine/memory"
 	sitekind "starling.dev/starling/kinds/site"
@@ -27,8 +25,7 @@ type Doctor struct {
 	AppArmor *apparmor.Loader
 }
 
-// Findings implements server.Network.
-func (d *Doctor) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
+func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 	list, err := d.Kernel.Doctor(ctx, d.Ports.list())
 	out := slices.Concat(d.Links.cloneFindings(), d.Links.withdrawalFindings(),
 		networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot)))
@@ -44,8 +41,7 @@ func (d *Doctor) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 
 	_, sites := d.Proxy.Health()
 	out = append(out, siteFindings(sites)...)
-	out = append(out, appArmorFindings(d.AppArmor.Failed())...)
-	return observe.Report(out), err
+	return append(out, appArmorFindings(d.AppArmor.Failed())...), err
 }
 
 func networkFindings(list []linux.Finding) (out []finding.Finding) {

@@ -34,7 +34,7 @@ func Examine(ctx context.Context, data DataDir) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{View: &apiv1.View{Machine: "this machine"}}
 	tunnels := firewall.Port{Protocol: "udp", Number: wireguard.DefaultPort, Address: netip.IPv4Unspecified()}
 	list, err := linux.Examine(ctx, append(peerPorts(gossip.DefaultGossipPort, gossip.DefaultStreamPort, tunnels.Address), tunnels))
-	out.Findings = observe.Report(append(networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot))...))
+	out.Findings = observe.Report(observe.ForDoctor(append(networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot))...)))
 	out.Findings = append(out.Findings, takenPorts(peerPorts(gossip.DefaultGossipPort, gossip.DefaultStreamPort, netip.IPv6Unspecified()))...)
 	if data.Lacks != "" {
 		out.Findings = append(out.Findings, &apiv1.Finding{

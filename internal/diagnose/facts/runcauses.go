@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/kinds"
@@ -53,18 +52,13 @@ func keepingRunCauses(core *peer.Driver, checks []observe.Check) []observe.Check
 
 func (r *runCauses) wrap(checks []observe.Check) (list []observe.Check) {
 	for _, c := range checks {
-		run := c.Run
-		c.Run = func(ctx context.Context) ([]*apiv1.Finding, error) {
-			found, err := run(ctx)
-			return found, cmp.Or(err, r.note(ctx, c.Name, found))
-		}
-		list = append(list, c)
+		list = append(list, observe.Tap(c, func(ctx context.Context, found []finding.Finding) error { return r.note(ctx, c.Name, found) }))
 	}
 	return append(list, observe.NewCheck("the failed runs of jobs", 10*time.Second, r.report))
 }
 
 // note keeps those findings of a check that may explain the failure of a job's pod.
-func (r *runCauses) note(ctx context.Context, check string, found []*apiv1.Finding) error {
+func (r *runCauses) note(ctx context.Context, check string, found []finding.Finding) error {
 	for i := range r.kept {
 		if r.kept[i].check == check {
 			r.kept[i].check = ""
@@ -72,11 +66,10 @@ func (r *runCauses) note(ctx context.Context, check string, found []*apiv1.Findi
 	}
 
 	var causes []finding.Finding
-	for _, encoded := range found {
-		f := observe.Decode(encoded)
+	for _, f := range found {
 		isOfPod := kinds.Catalog().Table(f.Object.Kind).HasContainers
 		if isOfPod && f.Layer <= finding.Cause && (f.Explains&finding.Failing != 0 || f.From != "") {
-			causes = append(causes, f)
+			causes = append(causes, observe.InSentences(f))
 		}
 	}
 	if len(causes) == 0 {

@@ -44,15 +44,14 @@ func TestAFailedJobKeepsTheCausesOfItsRun(t *testing.T) {
 		want := func(run string, number int64, state string, isKept bool) {
 			t.Helper()
 			status["status.runs."+run+".state"], status["status.runs."+run+".number"] = api.Str(state), api.Int(number)
-			if _, err := checks[0].Run(t.Context()); err != nil {
+			if _, err := observe.Find(t.Context(), checks[0]); err != nil {
 				t.Fatal(err)
 			}
-			found, err := checks[1].Run(t.Context())
+			found, err := observe.Find(t.Context(), checks[1])
 			if err != nil || (len(found) > 0) != isKept {
 				t.Fatalf("at the %s's machine, with %s %s: got %v, %v; want a cause: %t", machine, run, state, found, err, isKept)
 			}
-			for _, encoded := range found {
-				f := observe.Decode(encoded)
+			for _, f := range found {
 				isCause := f.Object == backup && f.Layer == finding.Cause && f.Explains&finding.Failing != 0
 				if !isCause || !strings.Contains(f.Sentence, "no Allow of namespace shop") || !strings.Contains(f.Remedy.Text, "port 5432") {
 					t.Errorf("at the %s's machine: got %+v, want the refusal as a cause of the job", machine, f)

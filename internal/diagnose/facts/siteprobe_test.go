@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/spec/routing"
 	outcome "starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/netstack/service"
@@ -62,7 +63,7 @@ func TestOnlyWhyOfAFailingSiteConnectsToItsPod(t *testing.T) {
 
 		check := facts.probeCheck()
 		check.Probe(t.Context(), c.about)
-		if found, err := check.Run(t.Context()); err != nil || len(found) != c.findings || connects.Load() != c.connects {
+		if found, err := observe.Find(t.Context(), check); err != nil || len(found) != c.findings || connects.Load() != c.connects {
 			t.Errorf("%s: %d connections give %v, %v", name, connects.Load(), found, err)
 		}
 	}

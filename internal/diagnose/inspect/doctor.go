@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
@@ -14,7 +13,7 @@ import (
 )
 
 // Doctor returns the problems of this machine, self, that keep the cluster from working. With alone, it does not synchronize the board.
-func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found []*apiv1.Finding, err error) {
+func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found []finding.Finding, err error) {
 	err = n.Board.Refresh(ctx, observe.Scope{Machines: []string{self}})
 	if err == nil && !alone {
 		err = n.Board.Synchronize(ctx)
@@ -30,14 +29,13 @@ func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found [
 
 	own := n.Board.Own(self)
 	err = n.Read(ctx, func(c *peer.Core) *api.Error {
-		found = slices.DeleteFunc(own, func(f *apiv1.Finding) bool { return !concernsDoctor(c.Catalog(), f) })
-		found = append(found, observe.Report(zones)...)
+		found = slices.DeleteFunc(own, func(f finding.Finding) bool { return !concernsDoctor(c.Catalog(), f) })
+		found = append(found, observe.ForDoctor(zones)...)
 		if n.Present != nil && !n.Present() {
 			return nil // this machine has cut itself off, so it can't judge the quorum
 		}
-		for _, f := range explain.New(c, explain.Input{Now: time.Now()}).NoQuorum() {
-			lost := observe.ForDoctor(f)
-			lost.What = "quorum"
+		for _, lost := range observe.ForDoctor(explain.New(c, explain.Input{Now: time.Now()}).NoQuorum()) {
+			lost.Topic = "quorum"
 			found = append(found, lost)
 		}
 		return nil
@@ -46,10 +44,10 @@ func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found [
 }
 
 // concernsDoctor leaves out evidence, and the troubles of programs, which are not the machine's.
-func concernsDoctor(catalog *api.Catalog, f *apiv1.Finding) bool {
-	table := catalog.Table(f.GetObject().GetKind())
-	if table.HasContainers || observe.Decode(f).Layer != finding.Harm {
+func concernsDoctor(catalog *api.Catalog, f finding.Finding) bool {
+	table := catalog.Table(f.Object.Kind)
+	if table.HasContainers || f.Layer != finding.Harm {
 		return false
 	}
-	return table.IsMachine || f.GetSeverity() != finding.Notice.String()
+	return table.IsMachine || f.Severity != finding.Notice
 }

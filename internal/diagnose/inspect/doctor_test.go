@@ -3,17 +3,16 @@ package inspect
 import (
 	"testing"
 
-	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds"
 )
 
 func TestDoctorLeavesOutEvidenceAboutItsMachine(t *testing.T) {
-	for evidence, want := range map[string]bool{"": true, "true": false, "why": false} {
-		f := &apiv1.Finding{
-			Object: &apiv1.Key{Kind: "Machine", Name: "m1"}, Severity: "notice", Figures: map[string]string{"evidence": evidence},
-		}
+	for layer, want := range map[finding.Layer]bool{finding.Harm: true, finding.Fact: false, finding.Evidence: false} {
+		f := finding.Finding{Object: api.Key{Kind: "Machine", Name: "m1"}, Severity: finding.Notice, Layer: layer}
 		if got := concernsDoctor(kinds.Catalog(), f); got != want {
-			t.Errorf("evidence %q: got %v", evidence, got)
+			t.Errorf("layer %s: got %v, want %v", layer, got, want)
 		}
 	}
 }

@@ -36,15 +36,15 @@ type Board struct {
 	run   uint64 // identifies this run of the peer
 	local *local
 
-	mu      sync.Mutex                // guards the maps below, and their values
-	others  map[string]*member        // only connected machines
-	stopped map[string]*apiv1.Finding // of machines that are no longer connected
+	mu      sync.Mutex                 // guards the maps below, and their values
+	others  map[string]*member         // only connected machines
+	stopped map[string]finding.Finding // of machines that are no longer connected
 }
 
 // member is a board's record of another machine.
 type member struct {
 	// report is its latest one, within the limits; nil if none has arrived.
-	report *apiv1.Observations
+	report *report
 	// ahead is how far its clock is ahead of this machine's; known if timed is set.
 	ahead time.Duration
 	timed bool
@@ -55,6 +55,12 @@ type member struct {
 	failure error
 	// connected lists the machines to which it was connected at that exchange.
 	connected []string
+}
+
+// report holds the findings of another machine. run and version order its reports.
+type report struct {
+	run, version uint64
+	found        []finding.Finding
 }
 
 // The timing of the exchange.
@@ -79,7 +85,7 @@ func New(cfg Config) *Board {
 		cfg.Untrusted = func(string) bool { return false }
 	}
 	return &Board{
-		cfg: cfg, run: rand.Uint64(), local: newLocal(cfg.Checks), others: map[string]*member{}, stopped: map[string]*apiv1.Finding{},
+		cfg: cfg, run: rand.Uint64(), local: newLocal(cfg.Checks), others: map[string]*member{}, stopped: map[string]finding.Finding{},
 	}
 }
 
@@ -136,7 +142,7 @@ func (b *Board) machines(ctx context.Context) (self string, others []string, err
 			continue
 		}
 		delete(b.others, name)
-		if f := m.stopNotice(); f != nil {
+		if f, ok := m.stopNotice(); ok {
 			b.stopped[name] = f
 		}
 	}
@@ -290,11 +296,11 @@ func (b *Board) report(to string) *apiv1.Observations {
 	if b.cfg.Untrusted(to) {
 		found = aboutMachines(found)
 	}
-	slices.SortStableFunc(found, func(x, y *apiv1.Finding) int { // so that the limit drops the least severe ones
-		return cmp.Compare(finding.ParseSeverity(y.GetSeverity()), finding.ParseSeverity(x.GetSeverity()))
+	slices.SortStableFunc(found, func(x, y finding.Finding) int { // so that the limit drops the least severe ones
+		return cmp.Compare(y.Severity, x.Severity)
 	})
 	return &apiv1.Observations{
-		Findings: found[:min(len(found), maxFindings)], TimeMs: b.cfg.Now().UnixMilli(), Version: version, Run: b.run,
+		Findings: Report(found[:min(len(found), maxFindings)]), TimeMs: b.cfg.Now().UnixMilli(), Version: version, Run: b.run,
 	}
 }
 
@@ -314,6 +320,6 @@ func (b *Board) Serve(ctx context.Context, from string, req *apiv1.ObserveReques
 		b.runChecks(ctx, self, &demand{wire.KeyOf(req.GetAbout())})
 	}
 	r := b.report(from)
-	r.Findings, r.Connected = append(b.local.stuck(self, b.cfg.Now()), r.Findings...), others
+	r.Findings, r.Connected = append(Report(b.local.stuck(self, b.cfg.Now())), r.Findings...), others
 	return r, nil
 }

@@ -9,7 +9,7 @@ import (
 func TestAMemberProposesNoCommand(t *testing.T) {
 	f := &apiv1.Finding{Object: &apiv1.Key{Kind: "Machine", Name: "m3"}, Fix: "reboot", Command: "peer delete deployment/db"}
 	confine(f)
-	if got := attributed(f).Remedy.Command + f.GetFix(); got != "" {
+	if got := attributed(decode(f)).Remedy.Command + f.GetFix(); got != "" {
 		t.Errorf("the finding still has %q", got)
 	}
 }

@@ -4,4 +4,6 @@
 // can answer `peer status` without asking. `peer why` and `peer doctor` have the checks run at once.
 //
 // The same exchange carries the sender's time, which shows clocks that are wrong.
+//
+// A board keeps typed findings, in the words of `peer doctor`. words.go converts those words, and wire.go the messages of the API.
 package observe

@@ -8,27 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 )
-
-// Check looks at one aspect of this machine.
-type Check struct {
-	Name string
-	// Every is the time between two runs, unless somebody asks earlier.
-	Every time.Duration
-	// Changed delivers a value when the findings should be spread before the next round. It is never closed. Optional.
-	Changed <-chan struct{}
-	// Run returns the findings in the words of `peer doctor`. One without an object is about this machine, and one without a
-	// severity is a warning. Findings count even if it also returns an error.
-	Run func(context.Context) ([]*apiv1.Finding, error)
-	// Probe precedes Run when a person asks `peer why` about an object. Only it may send anything to pods, and only to those of that
-	// object. Optional.
-	Probe func(ctx context.Context, about api.Key)
-}
 
 // local holds the findings of this machine's checks.
 type local struct {
@@ -42,17 +24,17 @@ type local struct {
 	active  string     // its name
 	version uint64     // grows when a finding appears, disappears or changes its words
 
-	stopNotice []*apiv1.Finding // once the peer is about to end
+	stopNotice []finding.Finding // once the peer is about to end
 }
 
 type result struct {
 	at    time.Time
-	found []*apiv1.Finding // never modified
+	found []finding.Finding // never modified
 }
 
 // lifetime returns how long a result counts. A warning is checked again soon, so that it ends when a person has fixed its cause.
 func (r result) lifetime(c Check) time.Duration {
-	if slices.ContainsFunc(r.found, func(f *apiv1.Finding) bool { return f.GetSeverity() != finding.Notice.String() }) {
+	if slices.ContainsFunc(r.found, func(f finding.Finding) bool { return f.Severity != finding.Notice }) {
 		return min(c.Every, time.Minute)
 	}
 	return c.Every
@@ -61,7 +43,7 @@ func (r result) lifetime(c Check) time.Duration {
 // remarkLifetime is how long the causes and the evidence of a rare check count. Later, they could be blamed for another harm.
 const remarkLifetime = 2 * time.Minute
 
-func isRemark(f *apiv1.Finding) bool { return Decode(f).Layer != finding.Harm }
+func isRemark(f finding.Finding) bool { return f.Layer != finding.Harm }
 
 func newLocal(checks []Check) *local {
 	return &local{checks: checks, running: make(chan struct{}, 1), results: make([]result, len(checks))}
@@ -93,14 +75,14 @@ func (l *local) look(ctx context.Context, self string, now func() time.Time, fre
 		if probes {
 			c.Probe(ctx, fresh.about)
 		}
-		found, err := c.Run(ctx)
+		found, err := Find(ctx, c)
 		l.setActive("", time.Time{})
 		if ctx.Err() != nil {
 			return
 		}
 		if err != nil {
-			found = append(found, &apiv1.Finding{
-				What: "checks", Code: finding.ChecksUnavailable, Rule: fmt.Sprintf("the check of %s failed: %v", c.Name, err),
+			found = append(found, finding.Finding{
+				Topic: "checks", Code: finding.ChecksUnavailable, Sentence: fmt.Sprintf("the check of %s failed: %v", c.Name, err),
 			})
 		}
 		l.store(i, result{began, completed(found, last.found, self, began)})
@@ -114,49 +96,45 @@ func (l *local) setActive(name string, began time.Time) {
 }
 
 // stuck returns a finding if a check has been running for too long. No other check runs meanwhile.
-func (l *local) stuck(self string, now time.Time) []*apiv1.Finding {
+func (l *local) stuck(self string, now time.Time) []finding.Finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.began.IsZero() || now.Sub(l.began) < longestLook {
 		return nil
 	}
-	return completed([]*apiv1.Finding{{
-		What: "checks", Code: finding.ChecksUnavailable, SinceMs: l.began.UnixMilli(),
-		Rule: fmt.Sprintf("the check of %s does not end, so the machine's other findings may be out of date", l.active),
+	return completed([]finding.Finding{{
+		Topic: "checks", Code: finding.ChecksUnavailable, Since: l.began,
+		Sentence: fmt.Sprintf("the check of %s does not end, so the machine's other findings may be out of date", l.active),
 	}}, nil, self, now)
 }
 
 // completed fills in the defaults of findings. Those that were there before keep the time at which they were first seen.
-func completed(found, before []*apiv1.Finding, self string, now time.Time) []*apiv1.Finding {
-	for _, f := range found {
-		if f.Object == nil {
-			f.Object = &apiv1.Key{Kind: "Machine", Name: self}
+func completed(found, before []finding.Finding, self string, now time.Time) []finding.Finding {
+	for i, f := range found {
+		if f.Object.Kind == "" {
+			f.Object = api.Key{Kind: "Machine", Name: self}
 		}
-		if f.Code == "" {
-			f.Code, f.Figures = finding.MachineCheck, finding.Finding{Details: finding.Details{Check: f.What}}.EncodeFigures()
+		if j := slices.IndexFunc(before, func(old finding.Finding) bool { return sameProblem(old, f) }); j >= 0 && f.Since.IsZero() {
+			f.Since = before[j].Since
 		}
-		f.Severity = cmp.Or(f.Severity, finding.Warning.String())
-		f.Machine, f.ObservedMs = self, now.UnixMilli()
 
-		i := slices.IndexFunc(before, func(old *apiv1.Finding) bool { return sameProblem(old, f) })
-		if i >= 0 {
-			f.SinceMs = cmp.Or(f.SinceMs, before[i].SinceMs)
-		}
-		f.SinceMs = cmp.Or(f.SinceMs, now.UnixMilli())
+		f.Severity, f.Machine = cmp.Or(f.Severity, finding.Warning), self
+		f.Since, f.Observed = timeOf(cmp.Or(millis(f.Since), millis(now))), timeOf(millis(now)) // as exact as at other machines
+		found[i] = f
 	}
 	return found
 }
 
-func sameProblem(a, b *apiv1.Finding) bool {
-	return a.Code == b.Code && a.What == b.What && proto.Equal(a.Object, b.Object)
+func sameProblem(a, b finding.Finding) bool {
+	return a.Code == b.Code && a.Topic == b.Topic && a.Object == b.Object
 }
 
 func (l *local) store(i int, r result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	unchanged := slices.EqualFunc(l.results[i].found, r.found, func(a, b *apiv1.Finding) bool {
-		return sameProblem(a, b) && a.Rule == b.Rule && a.Severity == b.Severity && Decode(a).Layer == Decode(b).Layer
+	unchanged := slices.EqualFunc(l.results[i].found, r.found, func(a, b finding.Finding) bool {
+		return sameProblem(a, b) && a.Sentence == b.Sentence && a.Severity == b.Severity && a.Layer == b.Layer
 	})
 	if !unchanged {
 		l.version++
@@ -165,7 +143,7 @@ func (l *local) store(i int, r result) {
 }
 
 // current returns all findings, which must not be modified, and their version.
-func (l *local) current() (found []*apiv1.Finding, version uint64) {
+func (l *local) current() (found []finding.Finding, version uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	found = slices.Clone(l.stopNotice)

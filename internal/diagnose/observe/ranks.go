@@ -27,20 +27,21 @@ func confine(f *apiv1.Finding) {
 	}
 }
 
-// attributed decodes an untrusted machine's finding. The sentence begins with that machine, or with an object that must be on it.
-func attributed(f *apiv1.Finding) finding.Finding {
-	out := Decode(f)
+// attributed is like [InSentences], for an untrusted machine's finding. The sentence begins with that machine, or with an object that
+// must be on it.
+func attributed(f finding.Finding) finding.Finding {
+	out := InSentences(f)
 	isOwn := out.Object.Name != "" && kinds.Catalog().Table(out.Object.Kind).OnMachine
-	if !isOwn || f.GetWhat() != out.Object.String() {
-		out.Sentence = fmt.Sprintf("%s reports: %s", f.GetMachine(), out.Sentence)
+	if !isOwn || f.Topic != out.Object.String() {
+		out.Sentence = fmt.Sprintf("%s reports: %s", f.Machine, out.Sentence)
 	}
-	out.Effect = f.GetMachine() + " reports a problem of " + out.Object.String() // its own words would follow those of another machine
+	out.Effect = f.Machine + " reports a problem of " + out.Object.String() // its own words would follow those of another machine
 	return out
 }
 
 // aboutMachines returns the findings that an untrusted machine may read. The others can quote the output of pods.
-func aboutMachines(found []*apiv1.Finding) []*apiv1.Finding {
-	return slices.DeleteFunc(found, func(f *apiv1.Finding) bool { return !kinds.Catalog().Table(f.GetObject().GetKind()).IsMachine })
+func aboutMachines(found []finding.Finding) []finding.Finding {
+	return slices.DeleteFunc(found, func(f finding.Finding) bool { return !kinds.Catalog().Table(f.Object.Kind).IsMachine })
 }
 
 // Credible drops the findings of untrusted machines about objects that are not placed on them. machineOf returns an object's machine.

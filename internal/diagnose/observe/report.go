@@ -30,13 +30,13 @@ const maxSkew = 30 * time.Second
 // take stores a machine's report that arrived at a time, unless a later one is known. It converts the times to this machine's clock.
 func (m *member) take(name string, r *apiv1.Observations, at time.Time, untrusted bool) {
 	m.ahead, m.timed = time.UnixMilli(r.GetTimeMs()).Sub(at), true
-	if m.report != nil && m.report.Run == r.GetRun() && m.report.Version > r.GetVersion() {
+	if m.report != nil && m.report.run == r.GetRun() && m.report.version > r.GetVersion() {
 		return
 	}
 
-	m.report = &apiv1.Observations{Run: r.GetRun(), Version: r.GetVersion()}
+	m.report = &report{run: r.GetRun(), version: r.GetVersion()}
 	for _, f := range r.GetFindings() {
-		if len(m.report.Findings) == maxFindings || proto.Size(f) > maxFindingSize || !mayReport(name, f, untrusted) {
+		if len(m.report.found) == maxFindings || proto.Size(f) > maxFindingSize || !mayReport(name, f, untrusted) {
 			continue
 		}
 		f = proto.CloneOf(f)
@@ -47,7 +47,7 @@ func (m *member) take(name string, r *apiv1.Observations, at time.Time, untruste
 		if m.ahead.Abs() > maxSkew {
 			f.SinceMs, f.ObservedMs = f.SinceMs-m.ahead.Milliseconds(), f.ObservedMs-m.ahead.Milliseconds()
 		}
-		m.report.Findings = append(m.report.Findings, f)
+		m.report.found = append(m.report.found, decode(f))
 	}
 }
 
@@ -83,7 +83,7 @@ var observable = sync.OnceValue(func() map[string]bool {
 })
 
 // Own returns the findings of this machine's checks, and the clocks that are wrong. They must not be modified.
-func (b *Board) Own(self string) []*apiv1.Finding {
+func (b *Board) Own(self string) []finding.Finding {
 	found, _ := b.local.current()
 	found = append(found, b.local.stuck(self, b.cfg.Now())...)
 
@@ -102,8 +102,8 @@ func (b *Board) All(self string) (list []finding.Finding) {
 	defer b.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(b.others)) {
 		m := b.others[name]
-		if m.stopNotice() == nil { // otherwise the report is that of an earlier run, or soon will be
-			found = append(found, m.report.GetFindings()...)
+		if _, stops := m.stopNotice(); m.report != nil && !stops { // otherwise the report is that of an earlier run, or soon will be
+			found = append(found, m.report.found...)
 		}
 		if m.failure != nil {
 			list = append(list, unavailable(name, m.failure))
@@ -114,10 +114,10 @@ func (b *Board) All(self string) (list []finding.Finding) {
 	}
 
 	for i, f := range found {
-		if i >= own && b.cfg.Untrusted(f.GetMachine()) {
+		if i >= own && b.cfg.Untrusted(f.Machine) {
 			list = append(list, attributed(f))
 		} else {
-			list = append(list, Decode(f))
+			list = append(list, InSentences(f))
 		}
 	}
 	return oncePerToken(list, b.cfg.Untrusted)
@@ -145,7 +145,7 @@ func unavailable(machine string, err error) finding.Finding {
 
 // clocksLocked reports the machines whose clock is far from the median. Two machines have no majority, so both count.
 // Untrusted machines have no say in the median, unless no other is known.
-func (b *Board) clocksLocked(self string) (found []*apiv1.Finding) {
+func (b *Board) clocksLocked(self string) (found []finding.Finding) {
 	ahead := map[string]time.Duration{self: 0}
 	for name, m := range b.others {
 		if m.timed {
@@ -171,11 +171,11 @@ func (b *Board) clocksLocked(self string) (found []*apiv1.Finding) {
 		}
 
 		skew = skew.Round(10 * time.Second)
-		found = append(found, &apiv1.Finding{
-			What: "machine/" + name, Object: &apiv1.Key{Kind: "Machine", Name: name}, Machine: name,
-			Code: api.ClockSkew, Severity: finding.Warning.String(), Figures: map[string]string{"seconds": fmt.Sprint(skew.Seconds())},
-			Rule:   fmt.Sprintf("its clock is %s %s those of other machines, which shifts schedules and certificates", skew, way),
-			Remedy: "check the time with `timedatectl`, and run a time service such as systemd-timesyncd",
+		found = append(found, finding.Finding{
+			Topic: "machine/" + name, Object: api.Key{Kind: "Machine", Name: name}, Machine: name,
+			Code: api.ClockSkew, Severity: finding.Warning, Figures: map[string]string{"seconds": fmt.Sprint(skew.Seconds())},
+			Sentence: fmt.Sprintf("its clock is %s %s those of other machines, which shifts schedules and certificates", skew, way),
+			Remedy:   finding.Advise("check the time with `timedatectl`, and run a time service such as systemd-timesyncd"),
 		})
 	}
 	return found

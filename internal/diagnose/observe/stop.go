@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
@@ -21,30 +20,33 @@ func (b *Board) AnnounceStop(ctx context.Context, shutdown bool) {
 		return // the others then know only that it is silent
 	}
 
-	f := &apiv1.Finding{
-		What: "machine/" + self, Code: finding.PeerStopped,
-		Rule:   "its peer was stopped in good order, and left the containers running",
-		Remedy: "start the peer again, as with `systemctl start starling`",
+	f := finding.Finding{
+		Topic: "machine/" + self, Code: finding.PeerStopped,
+		Sentence: "its peer was stopped in good order, and left the containers running",
+		Remedy:   finding.Advise("start the peer again, as with `systemctl start starling`"),
 	}
 	if shutdown {
-		f.Rule, f.Remedy = "it was shut down or rebooted in good order", "check that the machine is switched on, and boots"
+		f.Sentence, f.Remedy.Text = "it was shut down or rebooted in good order", "check that the machine is switched on, and boots"
 	}
 
 	b.local.mu.Lock()
-	b.local.stopNotice = completed([]*apiv1.Finding{f}, nil, self, b.cfg.Now())
+	b.local.stopNotice = completed([]finding.Finding{f}, nil, self, b.cfg.Now())
 	b.local.version++
 	b.local.mu.Unlock()
 	b.exchange(ctx, others, nil)
 }
 
-// stopNotice returns the finding with which a machine has announced its end, or nil.
-func (m *member) stopNotice() *apiv1.Finding {
-	for _, f := range m.report.GetFindings() {
-		if f.GetCode() == finding.PeerStopped {
-			return f
+// stopNotice returns the finding with which a machine has announced its end, if it has.
+func (m *member) stopNotice() (finding.Finding, bool) {
+	if m == nil || m.report == nil {
+		return finding.Finding{}, false
+	}
+	for _, f := range m.report.found {
+		if f.Code == finding.PeerStopped {
+			return f, true
 		}
 	}
-	return nil
+	return finding.Finding{}, false
 }
 
 // Returned forgets the stop notice of a machine that has been alive again since a time after that notice.
@@ -52,11 +54,10 @@ func (b *Board) Returned(machine string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	outdated := func(f *apiv1.Finding) bool { return f != nil && since.After(timeOf(f.GetSinceMs())) }
-	if outdated(b.stopped[machine]) {
+	if since.After(b.stopped[machine].Since) {
 		delete(b.stopped, machine)
 	}
-	if m := b.others[machine]; m != nil && outdated(m.stopNotice()) {
-		m.report = nil
+	if f, ok := b.others[machine].stopNotice(); ok && since.After(f.Since) {
+		b.others[machine].report = nil
 	}
 }
