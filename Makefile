@@ -105,7 +105,7 @@ soak: build ## Run a storm of 20 minutes for each of the seeds STORMS=1,2,3; the
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
 
-generate: ## Generate code from api/v1/starling.proto and the rules of diagnosis, and compile the programs in C
+generate: ## Generate code from api/v1/starling.proto, the rules of diagnosis and the tables of fields, and compile the programs in C
 	go run ./internal/dev/gen
 	$(MAKE) reference
 

@@ -3,6 +3,7 @@ package deployment
 import (
 	"fmt"
 
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -13,16 +14,17 @@ func warn(d *lifecycle.Draft, r lifecycle.Edited) []string {
 
 // changedReplicas warns if scaling has no effect, or changes which volumes are behind a name.
 func changedReplicas(_ *lifecycle.Draft, r lifecycle.Edited) []string {
-	if r.Given.Has("spec.replicas") && r.After.Has(fieldMax) && !r.Whole && !r.Undo {
+	before, after := fields.DeploymentSpec(r.Before), fields.DeploymentSpec(r.After)
+	if fields.DeploymentSpec(r.Given).HasReplicas() && after.Scale().HasMax() && !r.Whole && !r.Undo {
 		return []string{fmt.Sprintf("%s: spec.scale determines the number of pods, so this has no effect; change its min and max with "+
 			"`peer edit %s`", r.Key, r.Key)}
 	}
 
-	from, to := r.Before.Int("spec.replicas"), r.After.Int("spec.replicas")
-	if !r.After.Has("spec.replicas") {
+	from, to := before.Replicas(), after.Replicas()
+	if !after.HasReplicas() {
 		to = 1
 	}
-	if from == 0 || to == 0 || len(r.Before.Keys("spec.volumes")) == 0 || len(r.After.Keys("spec.volumes")) == 0 {
+	if from == 0 || to == 0 || before.Pod().Volumes().Len() == 0 || after.Pod().Volumes().Len() == 0 {
 		return nil
 	}
 

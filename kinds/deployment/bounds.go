@@ -6,77 +6,48 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
 
-// bounds limit how many pods a rollout may add or take out of service.
+// bounds limit how many pods a rollout or a move may add or take out of service.
 type bounds struct {
 	replicas, surge, unavailable int
 }
 
-// boundsOf returns the bounds of a spec with its derived fields. If alone is true, no additional pod can work.
-func boundsOf(f api.Fields, alone bool) bounds {
-	b := bounds{replicas: int(replicasOf(f)), surge: int(f.Int("spec.surge")), unavailable: int(f.Int("spec.unavailable"))}
-	if alone || f.Bool("spec.perMachine") || f.Has(noSpare) {
-		b.surge, b.unavailable = 0, max(b.unavailable, 1)+int(f.Int("machines.silent"))
+// sparingNone returns bounds that demand more serving pods than there are in all, so that none is taken out of service.
+func (b bounds) sparingNone(pods int) bounds {
+	b.unavailable = -pods
+	return b
+}
+
+// boundsOf returns the bounds of a decision. There is no surge if either revision guards its data, or if pods must move alone.
+func boundsOf(s state, t *templates) bounds {
+	return s.bounds(guardsData(s.Spec, t.get(t.Newest).Spec) || guardsData(s.Spec, t.get(t.Previous).Spec) || movesAlone(s))
+}
+
+// bounds returns the bounds that the spec asks for, as far as the machines allow a surge. If noSurge is true, no surge pod can work.
+func (r reads) bounds(noSurge bool) bounds {
+	b := bounds{replicas: r.replicas(), surge: int(r.Spec.Surge()), unavailable: int(r.Spec.Unavailable())}
+	if noSurge || r.Spec.PerMachine() || r.Machines.NoSpare != "" {
+		b.surge, b.unavailable = 0, max(b.unavailable, 1)+r.Machines.Silent.Value
 	}
 	return b
 }
 
-// currentBounds returns the bounds of a deployment's newest revision.
-func currentBounds(o *lifecycle.Object) bounds {
-	return boundsOf(o.Fields, guardsData(o.Fields, o.Fields) || o.Derived.Has(noSpare))
-}
-
-const fieldShareVolumes = "spec.shareVolumes"
-
-// guardsData reports whether the volumes of a template rule out an additional pod. It would begin with empty volumes of its own, or
+// guardsData reports whether the volumes of a template rule out a surge pod. It would begin with empty volumes of its own, or
 // be a second writer.
-func guardsData(spec, template api.Fields) bool {
-	return len(template.Keys("spec.volumes")) > 0 || (pod.HasVolumes(template) && !spec.Bool(fieldShareVolumes))
+func guardsData(spec fields.DeploymentSpec, template api.Fields) bool {
+	return fields.PodSpec(template).Volumes().Len() > 0 || (pod.HasVolumes(template) && !spec.ShareVolumes())
 }
 
-// noSpare is the derived field that says why an additional pod needs a machine of its own. It exists only while there is none.
-// A machine that is silent or drained counts, since it may return.
-const noSpare = "machines.noSpare"
-
-// deriveSpare adds noSpare. It needs the derived number of replicas.
-func deriveSpare(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, fields api.Fields) {
-	if exclusion(o.Fields, o.Fields) == "" || o.Fields.Bool("spec.perMachine") {
-		return
-	}
-	v.Follow(api.Key{Kind: "Machine"})
-	if features.Behind(v, features.Orderly) != "" {
-		return
-	}
-
-	replicas := replicasOf(o.Fields)
-	if fields.Has(scaledReplicas) {
-		replicas = fields.Int(scaledReplicas)
-	}
-	reason, taken := "", map[string]bool{}
-	for _, c := range children {
-		machine := c.Object.Select("status.machine").String("status.machine")
-		why := exclusion(o.Fields, c.Object.Fields)
-		isAdditional := c.Object.Fields.Int("spec.parent.slot") >= replicas
-		if isAdditional && !c.Object.Deleted { // its trial must not pass to a replica because a machine has gone
-			return
-		}
-		if why != "" && machine != "" && !isAdditional {
-			reason, taken[machine] = why, true
-		}
-	}
-
-	isSpare := func(m *lifecycle.Object) bool {
-		name := m.Key.Name
-		return !taken[name] && v.Belongs(name) && pod.Suits(m, o.Fields) && pod.Barred(v, o.Key.Namespace, o.Fields, name) == ""
-	}
-	followsVolumes := pod.HasVolumes(o.Fields)
-	if reason != "" && (followsVolumes || !slices.ContainsFunc(v.Objects("Machine"), isSpare)) {
-		fields[noSpare] = api.Str(reason)
-	}
+// movesAlone reports whether pods are moving or parked for which no surge pod may stand in. It would lack their data, or run
+// beside a pod that must never run twice.
+func movesAlone(s state) bool {
+	displaced := s.Machines.Parked || slices.ContainsFunc(s.Slots, func(p slot) bool { return p.Displacement != "" })
+	return displaced && (len(pod.TiedBy(api.Fields(s.Spec))) > 0 || s.Spec.Pod().OnLoss() == pod.LossFailover)
 }
 
 // exclusion returns what keeps a pod with one spec from the machine of a pod with another, or "".
@@ -86,31 +57,36 @@ func exclusion(spec, other api.Fields) string {
 		return slices.ContainsFunc(theirs, func(q host.HostPort) bool { return p.Host == q.Host })
 	}
 
-	switch {
-	case spec.Has("spec.apart") && spec["spec.apart"] == other["spec.apart"]:
+	switch a, b := fields.PodSpec(spec), fields.PodSpec(other); {
+	case a.HasApart() && b.HasApart() && a.Apart() == b.Apart():
 		return "spec.apart"
 	case slices.ContainsFunc(pod.HostPorts(spec), collides):
 		return "a host port"
-	case inMachineNetwork(spec) && inMachineNetwork(other):
+	case slices.Contains(a.Host(), "network") && slices.Contains(b.Host(), "network"):
 		return "the machine's network"
 	}
 	return ""
 }
 
-func inMachineNetwork(spec api.Fields) bool {
-	return slices.Contains(spec.Strings("spec.host"), "network")
+// currentBounds returns the bounds of a deployment's newest revision, for findings.
+func currentBounds(o *lifecycle.Object) bounds {
+	spec := fields.DeploymentSpec(o.Fields)
+	return reads{Spec: spec}.bounds(guardsData(spec, o.Fields) || derivedOf(o).Machines.NoSpare != "")
 }
 
 // pace implements [lifecycle.Rollout.Pace].
 func pace(f api.Fields) string {
-	b := boundsOf(f, guardsData(f, f))
-	switch percent := f.Int(FieldPercent); {
-	case f.Bool(FieldPaused):
+	r := codec.Decode[reads](f)
+	noSurge := guardsData(r.Spec, f)
+	b := r.bounds(noSurge)
+
+	switch {
+	case r.Paused:
 		return "no pod changes while the rollout is paused"
-	case percent < 100:
-		return fmt.Sprintf("the rollout stops at %d%%", percent)
-	case f.Has(noSpare) && f.Int("spec.surge") > 0 && !guardsData(f, f):
-		return fmt.Sprintf("%d at a time may be unavailable; with %s, no machine is left for the surge", b.unavailable, f.String(noSpare))
+	case r.Percent < 100:
+		return fmt.Sprintf("the rollout stops at %d%%", r.Percent)
+	case r.Machines.NoSpare != "" && r.Spec.Surge() > 0 && !noSurge:
+		return fmt.Sprintf("%d at a time may be unavailable; with %s, no machine is left for the surge", b.unavailable, r.Machines.NoSpare)
 	case b.surge == 0:
 		return fmt.Sprintf("%d at a time may be unavailable", b.unavailable)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/service"
@@ -40,6 +41,15 @@ const (
 	FieldPercent = "lifecycle.percent"
 	FieldPaused  = "lifecycle.paused"
 	FieldRetry   = "lifecycle.retry"
+)
+
+const (
+	fieldOnErrors     = "spec.rollbackOnErrors"
+	fieldShareVolumes = "spec.shareVolumes"
+
+	groupLoop    = "status.loops." + LoopDeployment
+	groupScale   = groupLoop + ".scale"
+	groupVerdict = groupLoop + ".verdict"
 )
 
 var table = api.Table{
@@ -144,22 +154,22 @@ var statusFields = []api.Field{
 	fieldHalted,
 	{Path: "status.replicas", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The desired number of pods: spec.replicas, or the number that spec.scale or the loop of spec.scaling sets."},
-	{Path: statusScaled, Type: api.TypeInt, Owner: LoopDeployment,
+	{Path: groupScale + ".replicas", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The number of pods that spec.scale has set."},
-	{Path: statusScaledFrom, Type: api.TypeInt, Owner: LoopDeployment,
+	{Path: groupScale + ".from", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The number of pods before the last decision."},
-	{Path: statusScaledAt, Type: api.TypeTime, Owner: LoopDeployment,
+	{Path: groupScale + ".at", Type: api.TypeTime, Owner: LoopDeployment,
 		Doc: "When that was decided."},
-	{Path: statusScaledFor, Type: api.TypeString, Owner: LoopDeployment,
+	{Path: groupScale + ".figure", Type: api.TypeString, Owner: LoopDeployment,
 		Doc: "The figure behind the decision."},
-	{Path: statusSlotsUsed, Type: api.TypeInt, Owner: LoopDeployment,
+	{Path: groupScale + ".slots", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The number of slots in use. Pods beyond them were added by the other side of a partition, and are kept."},
-	{Path: statusVerdictAt, Type: api.TypeTime, Owner: LoopDeployment,
+	{Path: groupVerdict + ".at", Type: api.TypeTime, Owner: LoopDeployment,
 		Doc: "When the revision was judged."},
-	{Path: statusVerdict, Type: api.TypeString, Owner: LoopDeployment,
+	{Path: groupVerdict + ".reason", Type: api.TypeString, Owner: LoopDeployment,
 		Doc: "The revision, and the figures by which it failed."},
 	{Path: "status.ready", Type: api.TypeInt, Owner: LoopDeployment,
-		Doc: "The number of ready pods that run their desired revision."},
+		Doc: "The number of pods that serve, with whichever revision."},
 	{Path: "status.updated", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "How many pods run the newest revision."},
 	{Path: "status.newest", Type: api.TypeInt, Owner: LoopDeployment,
@@ -182,19 +192,19 @@ var statusFields = []api.Field{
 		Doc: "The versions of the configs that are on trial."},
 	{Path: "status.trial.passedPins", Type: api.TypeStrings, Owner: LoopDeployment,
 		Doc: "The last earlier versions with which all pods were ready."},
-	{Path: fieldWorking, Type: api.TypeStrings, Owner: LoopDeployment,
+	{Path: "status.trial.workingPins", Type: api.TypeStrings, Owner: LoopDeployment,
 		Doc: "The versions of the configs and secrets with which all pods last worked."},
 	{Path: "status.trial.proven", Type: api.TypeBool, Owner: LoopDeployment,
 		Doc: "Whether the revision has passed, and only the configs are on trial."},
 	{Path: "status.trial.rejected", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The last revision that was rolled back."},
-	{Path: fieldNext, Type: api.TypeStrings, Owner: LoopDeployment,
+	{Path: groupLoop + ".next", Type: api.TypeStrings, Owner: LoopDeployment,
 		Doc: "The pods that a rollout is about to change. Services use them only if no other pod is ready."},
-	{Path: fieldProofs, Type: api.TypeStrings, Owner: LoopDeployment,
+	{Path: groupLoop + ".proofs", Type: api.TypeStrings, Owner: LoopDeployment,
 		Doc: "Hashes of the specs and values that pods have proven. A pod proves them by passing each of their probes, and without a " +
 			"readiness or startup probe by running for 1s, or 10s after a crash. Until then they reach only the pods of their trial, " +
 			"and new pods with volumes, whose data may have seen them."},
-	{Path: fieldFailed, Type: api.TypeTime, Owner: LoopDeployment,
+	{Path: groupLoop + ".failed", Type: api.TypeTime, Owner: LoopDeployment,
 		Doc: "When the trial of the newest revision failed."},
 	{Path: "status.address", Type: api.TypeString, Owner: service.LoopAddress,
 		Doc: "The deployment's random IPv6 address, which leads to its ready pods. It never changes."},
@@ -205,7 +215,7 @@ var statusFields = []api.Field{
 	{Path: "status.slots.*.running", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The revision that the pod runs; absent until it runs one."},
 	{Path: "status.slots.*.ready", Type: api.TypeBool, Owner: LoopDeployment,
-		Doc: "Whether the pod is ready and runs its desired revision."},
+		Doc: "Whether the pod serves."},
 }
 
 var groups = []api.Group{
@@ -217,7 +227,7 @@ var groups = []api.Group{
 	{Path: "lifecycle", Doc: "The point of its lifecycle that the deployment should reach, and how far its newest revision is rolled out."},
 	{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
 	{Path: "status.loops", Doc: "Further fields, by the loop that writes them."},
-	{Path: "status.loops." + LoopDeployment, Doc: "The decisions that follow from measurements."},
+	{Path: groupLoop, Doc: "The decisions that follow from measurements."},
 	{Path: groupScale, Doc: "The last decision by spec.scale."},
 	{Path: groupVerdict, Doc: "The last revision that spec.rollbackOnErrors has rolled back."},
 	{Path: "status.trial", Doc: "How the newest revision does. It can be rolled back until a minute after all pods were ready."},
@@ -255,7 +265,7 @@ func rules(c *api.Catalog, f api.Fields, add api.Report) {
 	}
 	checkScale(f, add)
 	checkUpdate(f, add)
-	if f.Bool(fieldOnErrors) && patience(f) == 0 {
+	if f.Bool(fieldOnErrors) && patience(fields.DeploymentSpec(f)) == 0 {
 		add(fieldOnErrors, "these pods never return, because spec.rollback is 0s, which is also the default with volumes; set rollback: 2m")
 	}
 	pod.CheckSpec(f, add)

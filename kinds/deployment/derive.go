@@ -1,179 +1,228 @@
 package deployment
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/internal/workload"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
-// derive adds the fields that a deployment reads: the revisions between which it rolls out, and the
-// revision and the state of each slot's pod.
-func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
-	o = withoutSupersededTrial(o)
-	fields := api.Fields{"revisions.newest": api.Int(int64(o.Revisions.Newest))}
-	children := slices.DeleteFunc(v.Children(o, LoopDeployment), func(c lifecycle.ChildState) bool { return pod.Abandoned(c.Object, v) })
-	good := lastGood(o, children)
-	if good > passed(o.Results["pods"].Outputs, int64(o.Revisions.Newest)) {
-		fields[witnessed] = api.Int(good)
+// deriver computes the derived fields of one deployment. It reads the cluster, which then calls it again when that changes.
+type deriver struct {
+	object  *lifecycle.Object
+	spec    fields.DeploymentSpec
+	last    status
+	pods    []lifecycle.ChildState
+	cluster lifecycle.Cluster
+}
+
+// currentPods returns the pods that a deployment has to reckon with.
+func currentPods(o *lifecycle.Object, c lifecycle.Cluster) []lifecycle.ChildState {
+	return slices.DeleteFunc(c.Children(o, LoopDeployment), func(p lifecycle.ChildState) bool { return pod.Abandoned(p.Object, c) })
+}
+
+// derive returns the derived reads of a deployment with some pods.
+func derive(o *lifecycle.Object, pods []lifecycle.ChildState, c lifecycle.Cluster) derived {
+	last := unlessSuperseded(codec.Decode[status](o.Results[StepPods].Outputs), int64(o.Revisions.Newest))
+	d := deriver{object: o, spec: fields.DeploymentSpec(o.Fields), last: last, pods: pods, cluster: c}
+
+	out := derived{Revisions: d.revisions(), Restore: workload.RestoreOf(o, c), Machines: d.perMachine()}
+	if out.Revisions.canRollBack() {
+		out.Alarm = workload.Alarm(c, last.Trial.Deadline)
 	}
-	previous, trial := fallback(o, good)
-	trial = trial && !volume.CameWithData(o) // the revision before must never run on the restored data
-	if trial = trial && patience(o.Fields) > 0; trial {
-		fields["revisions.trial"] = api.Bool(o.Results["pods"].Outputs.Has("status.trial.failure"))
-		podset.Alarm(v, o, "status.trial.deadline", fields)
+	out.PodsLeft = out.Restore.Pending() && len(c.Children(o, LoopDeployment)) > 0
+
+	displaced := d.anyDisplaced()
+	hasMoves := displaced || len(last.Turns) > 0
+	out.Pods = d.podStates(out.Revisions, out.Machines.Names, hasMoves)
+	out.Scaling.Replicas = d.scaledReplicas(displaced)
+
+	out.Machines.Stranded = d.stranded()
+	out.Machines.Parked = slices.ContainsFunc(pods, func(p lifecycle.ChildState) bool { return pod.Parked(p.Object) })
+	out.Machines.Overdue = hasMoves && d.isOverdue()
+	out.Machines.NoSpare = d.noSpare(reads{Spec: d.spec, derived: out}.replicas())
+	return out
+}
+
+func (d deriver) revisions() revisions {
+	o := d.object
+	r := revisions{Newest: int64(o.Revisions.Newest), Pins: pinsOf(o.Key.Namespace, o.Fields, d.cluster), AwaitedJob: d.awaitedJob()}
+
+	passed := d.last.passedBefore(r.Newest)
+	if byPods := d.passedByPods(); byPods > passed {
+		passed, r.PassedByPods = byPods, byPods
 	}
+
+	previous, canReturn := d.previous(passed)
 	if previous.Number > 0 {
-		fields["revisions.previous"] = api.Int(int64(previous.Number))
-		for path, v := range templateOf(previous.Fields) {
-			fields[before+path] = v
-		}
+		r.Previous, r.PreviousSpec = int64(previous.Number), pinnedTemplateOf(o.Key.Namespace, previous.Fields, d.cluster)
 	}
-	for path, spec := range map[string]api.Fields{newestPins: o.Fields, before + pod.FieldPins: previous.Fields} { // the order has no effect
-		if pins := pod.Pins(o.Key.Namespace, spec, v); pins != "" {
-			fields[path] = pins
-		}
+	if canReturn && patience(d.spec) > 0 && !volume.CameWithData(o) { // the revision before must never run on restored data
+		r.Rollback = codec.Some(d.last.Trial.failed())
 	}
-	deriveAwaited(o, v, fields)
-	deriveRestore(o, v, fields)
-	alias.DeriveSlots(o, children, fields)
-	machines := deriveMachines(o, v, fields)
-	deriveChildren(o, v, children, machines, trial, fields)
-	if loop := o.Fields.String("spec.scaling"); loop != "" {
-		if n, ok := o.Field(api.LoopStatus(loop) + ".replicas"); ok {
-			fields[scaledReplicas] = n
-		}
-	}
-	if o.Fields.Has(fieldMax) {
-		fields[scaledReplicas] = api.Int(scaled(o.Fields, o.Results["pods"].Outputs, children, anyDisplaced(children, v)))
-	}
-	deriveSpare(o, v, children, fields)
-	return fields
+	return r
 }
 
-// scaledReplicas is the derived field with the number of pods that spec.scale, or the loop of spec.scaling, has set.
-const scaledReplicas = "scaling.replicas"
-
-// differOnlyInSlot reports whether two pods have the same fields but for their slots. That is much cheaper than hashing both.
-func differOnlyInSlot(one, other api.Fields) bool {
-	for path, value := range one { // the order has no effect
-		if theirs, ok := other[path]; !ok || (theirs != value && path != "spec.parent.slot") {
-			return false
+// passedByPods returns the oldest revision of the pods, if one of them is ready with it, and it is neither the newest nor rejected.
+func (d deriver) passedByPods() int64 {
+	newest := int64(d.object.Revisions.Newest)
+	oldest, ready := newest, false
+	for _, p := range d.pods {
+		if n := parentOf(p.Object).Revision(); n < oldest {
+			oldest, ready = n, p.Ready
+		} else if n == oldest {
+			ready = ready || p.Ready
 		}
 	}
-	return len(one) == len(other)
+
+	if !ready || oldest == newest || oldest == d.last.Trial.Rejected {
+		return 0
+	}
+	return oldest
 }
 
-// deriveChildren adds the revision and the state of each slot's pod.
-func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, machines []string, trial bool, fields api.Fields) {
-	templates, paths := map[string]bool{}, make([]string, len(children))
-	var template string
-	for i, c := range children {
-		slot := int(c.Object.Fields.Int("spec.parent.slot"))
-		if o.Fields.Bool("spec.perMachine") || c.Object.Fields.Has(pod.FieldMachine) {
-			if slot = slices.Index(machines, c.Object.Fields.String(pod.FieldMachine)); slot < 0 {
-				slot = 2*MaxReplicas + i // beyond any surge
-				fields[fmt.Sprint("children.", slot, ".name")] = api.Str(c.Object.Key.Name)
-			}
-		}
-		at := "children." + strconv.Itoa(slot)
-		if trial {
-			deriveTrouble(c, v, at, fields)
-		}
-		deriveSilence(c.Object, v, at, fields)
-		if fields.Has(awaited) && exempt(o, c) {
-			fields[at+".exempt"] = "true"
-		}
-		if _, code := pod.FailedExit(c.Object.Results["container"].Outputs); code == 0 && !c.Object.Deleted && pod.Finished(c.Object, v) && !hasPorts(c.Object.Fields) {
-			fields[at+".completed"] = "true"
-		}
-		if i == 0 || !differOnlyInSlot(c.Object.Fields, children[i-1].Object.Fields) {
-			template = api.Str(podset.Hash(c.Object.Fields))
-		}
-		fields[at+".template"] = template
-		fields[at+".state"] = api.Str(c.String())
-		templates[fields[at+".template"]], paths[i] = true, at
+// previous returns the revision of the pods that don't run the newest one. That is the one before it, unless that was rejected.
+// It also reports whether a failed trial has a way back: the revision that has passed, or earlier values of the configs.
+func (d deriver) previous(passed int64) (previous lifecycle.Revision, canReturn bool) {
+	history, trial := d.object.Revisions, d.last.Trial
+	previous = lifecycle.Revision{Number: history.Previous, Fields: history.Before}
+	known := append([]lifecycle.Revision{previous}, history.Older...)
+	i := slices.IndexFunc(known, func(r lifecycle.Revision) bool { return passed > 0 && int64(r.Number) == passed })
+	if i > 0 && trial.Rejected > passed {
+		previous = known[i]
 	}
 
-	deriveMoves(o, v, children, paths, fields)
-	deriveTies(v, children, paths, fields)
-	deriveTrial(o, v, children, paths, fields)
+	if trial.ValuesOnly && d.last.Newest == int64(history.Newest) {
+		hasEarlierValues := len(trial.PassedPins) > 0 && !slices.Equal(trial.PassedPins, trial.Pins)
+		return previous, hasEarlierValues && fields.DeploymentLifecycle(d.object.Fields).Percent() == 100
+	}
+	return previous, i >= 0
+}
 
-	// Below 100 percent, the newest values may never work in all pods, so only a step that is not done means a rollout.
-	r := o.Results["pods"]
-	unfinished := r.Phase != lifecycle.PhaseDone
-	newValues := r.Outputs[fieldWorking] != fields[newestPins] && (unfinished || o.Fields.Int(FieldPercent) == 100)
-	if (len(templates) > 1 && unfinished) || newValues {
-		for i, c := range children {
-			if young(c, v) {
-				fields[paths[i]+".young"] = "true"
+var jobs = api.NewCatalog(nil, job.Kind().Table)
+
+// awaitedJob returns [revisions.AwaitedJob].
+func (d deriver) awaitedJob() (awaited string) {
+	for _, name := range pod.Required(d.object.Fields) {
+		key, err := jobs.ParseKey(name)
+		if err != nil {
+			continue
+		}
+		if j, ok := d.cluster.Object(key); ok && !j.Deleted && !job.Done(j) {
+			awaited = key.String()
+		}
+	}
+	return awaited
+}
+
+// perMachine returns the machines that get one pod each, or the zero value without spec.perMachine.
+func (d deriver) perMachine() machines {
+	if !d.spec.PerMachine() {
+		return machines{}
+	}
+
+	o, c := d.object, d.cluster
+	c.Follow(api.Key{Kind: "Machine"})
+	out := machines{Names: map[int]string{}, Silent: codec.Some(0)}
+	for _, m := range c.Objects("Machine") {
+		name := m.Key.Name
+		switch {
+		case !c.Belongs(name) || isDrained(m) || !pod.Suits(m, o.Fields):
+		case pod.Barred(c, o.Key.Namespace, o.Fields, name) != "":
+			out.Barred = true
+		default:
+			out.Names[len(out.Names)] = name
+			if !c.Member(name).Alive {
+				out.Silent.Value++
 			}
 		}
 	}
+	out.Count = codec.Some(len(out.Names))
+	return out
 }
 
-// doubt is how long it may take until all other machines seem silent after a cut, or alive after its end.
-const doubt = 20 * time.Second
-
-// deriveSilence marks a pod of a silent machine as frozen while this machine may be the one that is cut off. The pod may
-// well serve, and all such pods would otherwise restart at once when the partition ends.
-func deriveSilence(p *lifecycle.Object, v lifecycle.Cluster, at string, fields api.Fields) {
-	if hasJustReturned(p) {
-		fields[at+".frozen"] = "true"
-	}
-	name, placed := p.Field("status.machine")
-	if !placed || v.Member(strings.Trim(name, `"`)).Alive {
-		return
-	}
-	if pod.WaitsForMachine(p.Fields) {
-		fields[stranded] = api.Int(fields.Int(stranded) + 1)
-	}
-	frozen := podset.Isolated(v)
-	for _, o := range v.Objects("Machine") {
-		if other := v.Member(o.Key.Name); !other.Removed && v.Now().Sub(other.Since).Abs() < doubt {
-			frozen = true
-			v.WakeAt(other.Since.Add(doubt))
-		}
-	}
-	if frozen {
-		fields[at+".frozen"] = "true"
-	}
+func isDrained(machine *lifecycle.Object) bool {
+	return fields.MachineLifecycle(machine.Fields).Target() == api.TargetDrained
 }
 
-// hasJustReturned reports whether a pod was ready before its machine's silence, and waits only for the news that it still is.
-func hasJustReturned(p *lifecycle.Object) bool {
-	ready := p.Results["ready"]
-	return ready.Phase == lifecycle.PhaseStarted && ready.Outputs.Bool("status.ready")
+// stranded returns [machines.Stranded].
+func (d deriver) stranded() (n int) {
+	for _, p := range d.pods {
+		if isOnSilentMachine(p.Object, d.cluster) && pod.WaitsForMachine(p.Object.Fields) {
+			n++
+		}
+	}
+	return n
 }
 
-// deriveMachines adds and returns the machines that get one pod each, by slot.
-func deriveMachines(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields) (names []string) {
-	if !o.Fields.Bool("spec.perMachine") {
-		return nil
+func (d deriver) anyDisplaced() bool {
+	return slices.ContainsFunc(d.pods, func(p lifecycle.ChildState) bool {
+		_, displaced := pod.MoveOf(p.Object, d.cluster)
+		return displaced
+	})
+}
+
+// isOverdue returns [machines.Overdue].
+func (d deriver) isOverdue() bool {
+	since, limit := d.last.StuckSince, max(patience(d.spec), defaultPatience)
+	if since.IsZero() {
+		return false
 	}
-	v.Follow(api.Key{Kind: "Machine"})
-	silent := 0
-	for _, m := range v.Objects("Machine") {
-		if !v.Belongs(m.Key.Name) || m.Fields.String("lifecycle.target") == api.TargetDrained || !pod.Suits(m, o.Fields) {
-			continue
+	if d.cluster.Now().Sub(since).Abs() < limit {
+		d.cluster.WakeAt(since.Add(limit))
+		return false
+	}
+	return true
+}
+
+// noSpare returns [machines.NoSpare].
+func (d deriver) noSpare(replicas int) string {
+	o, c := d.object, d.cluster
+	if exclusion(o.Fields, o.Fields) == "" || d.spec.PerMachine() {
+		return ""
+	}
+	c.Follow(api.Key{Kind: "Machine"})
+	if features.Behind(c, features.Orderly) != "" {
+		return ""
+	}
+
+	reason, taken := "", map[string]bool{}
+	for _, p := range d.pods {
+		isSurge := int(parentOf(p.Object).Slot()) >= replicas
+		if isSurge && !p.Object.Deleted { // its trial must not pass to a replica because a machine has gone
+			return ""
 		}
-		if pod.Barred(v, o.Key.Namespace, o.Fields, m.Key.Name) != "" {
-			fields["machines.barred"] = "true"
-			continue
-		}
-		fields[fmt.Sprint("machines.", len(names))], names = api.Str(m.Key.Name), append(names, m.Key.Name)
-		if !v.Member(m.Key.Name).Alive {
-			silent++
+		if why := exclusion(o.Fields, p.Object.Fields); why != "" && machineOf(p.Object) != "" && !isSurge {
+			reason, taken[machineOf(p.Object)] = why, true
 		}
 	}
-	fields["machines.count"], fields["machines.silent"] = api.Int(len(names)), api.Int(silent)
-	return names
+
+	isSpare := func(m *lifecycle.Object) bool {
+		name := m.Key.Name
+		return !taken[name] && c.Belongs(name) && pod.Suits(m, o.Fields) && pod.Barred(c, o.Key.Namespace, o.Fields, name) == ""
+	}
+	followsVolumes := pod.HasVolumes(o.Fields)
+	if reason == "" || (!followsVolumes && slices.ContainsFunc(c.Objects("Machine"), isSpare)) {
+		return ""
+	}
+	return reason
+}
+
+// scaledReplicas returns the number of pods that spec.scale or the loop of spec.scaling has set, or "".
+func (d deriver) scaledReplicas(displaced bool) codec.Raw {
+	if scale, ok := ScaleOf(d.object.Fields); ok {
+		return codec.Raw(api.Int(scaled(scale, d.last, d.pods, d.spec.Surge(), displaced)))
+	}
+	if loop := d.spec.Scaling(); loop != "" {
+		n, _ := d.object.Field(api.Child(api.LoopStatus(loop), "replicas"))
+		return codec.Raw(n)
+	}
+	return ""
 }

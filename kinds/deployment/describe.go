@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/internal/backend"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -29,7 +29,7 @@ func members(s *lifecycle.Scene) []*lifecycle.Object {
 
 // unfit returns why a machine gets no pod of a deployment, whatever room it has, or "".
 func unfit(s *lifecycle.Scene, o, machine *lifecycle.Object) string {
-	if machine.Fields.String("lifecycle.target") == api.TargetDrained {
+	if isDrained(machine) {
 		return "is drained"
 	}
 	return cmp.Or(pod.Mismatch(machine, o.Fields), pod.Barred(s.Cluster, o.Key.Namespace, o.Fields, machine.Key.Name))
@@ -38,7 +38,7 @@ func unfit(s *lifecycle.Scene, o, machine *lifecycle.Object) string {
 // skippedMachines returns clauses about the first machines on which a deployment with spec.perMachine has no pod.
 func skippedMachines(s *lifecycle.Scene, o *lifecycle.Object) (clauses []string) {
 	const most = 2
-	if !o.Fields.Bool("spec.perMachine") {
+	if !fields.DeploymentSpec(o.Fields).PerMachine() {
 		return nil
 	}
 
@@ -69,12 +69,12 @@ func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) 
 
 	hosts := map[string]bool{}
 	for _, p := range pods {
-		hosts[p.Status().String("status.machine")] = true
+		hosts[machineOf(p)] = true
 	}
-	label := cmp.Or(o.Fields.String("spec.spread"), sched.LabelHostname)
+	label := cmp.Or(fields.PodSpec(o.Fields).Spread(), sched.LabelHostname)
 	used, offered := map[string]bool{}, map[string]bool{}
 	for _, m := range members(s) {
-		value := m.Fields.String(api.Child("spec.labels", label))
+		value := fields.MachineSpec(m.Fields).Labels().Get(label)
 		if label == sched.LabelHostname {
 			value = cmp.Or(value, m.Key.Name)
 		}
@@ -105,7 +105,7 @@ func describeUpdates(o *lifecycle.Object, pods backend.Pods) []string {
 		return nil
 	}
 
-	if b := currentBounds(o); int64(b.unavailable) >= o.Results[StepPods].Outputs.Int("status.replicas") {
+	if b := currentBounds(o); int64(b.unavailable) >= statusOf(o).Replicas() {
 		return []string{"an update may stop all its pods before a new one is ready"}
 	}
 	return nil

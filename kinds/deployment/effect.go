@@ -55,7 +55,7 @@ func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) fin
 // afterRollback puts the failure of a revision before the rollback, which the step's message begins with.
 func afterRollback(o *lifecycle.Object, cause finding.Finding) finding.Finding {
 	result := o.Results[StepPods]
-	failure := result.Outputs.String("status.trial.failure")
+	failure := statusOf(o).Trial().Failure()
 	rollback, _, _ := strings.Cut(result.Message, ": ")
 	if name, message, _ := strings.Cut(failure, ": "); strings.HasPrefix(name, "pod/") { // that pod is gone
 		failure = message

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
@@ -19,8 +20,8 @@ import (
 func Entry(o *lifecycle.Object) service.Spec {
 	s := service.Spec{Key: o.Key, Parent: o.Key.String(), PodNames: podset.Key(o.Key, o.ID, "").Name}
 	// After a rollback, a pod of the failed revision may stay until the others are ready. Sites should then skip it if it fails.
-	s.Judged = o.Fields.Bool(fieldOnErrors) && !o.Select("status.trial.failure").Has("status.trial.failure")
-	s.Next = o.Select(fieldNext).Strings(fieldNext)
+	s.Judged = fields.DeploymentSpec(o.Fields).RollbackOnErrors() && !statusOf(o).Trial().HasFailure()
+	s.Next = statusOf(o).Loops().Deployment().Next()
 	ports, taken := pod.Ports(o.Fields), map[uint16]bool{}
 	for _, name := range slices.Sorted(maps.Keys(ports)) {
 		port := ports[name]
@@ -33,7 +34,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 		}
 	}
 	if len(ports) > 0 {
-		s.Address, _ = netip.ParseAddr(o.Status().String("status.address"))
+		s.Address, _ = netip.ParseAddr(fields.DeploymentStatus(o.Results["address"].Outputs).Address())
 		s.ID, s.Alias = o.ID, alias.Of(o)
 	}
 	return s

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/backend"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -24,7 +25,7 @@ const (
 	replicasUnused = "ReplicasUnused"
 	rolloutPartial = "RolloutPartial"
 	rolloutPaused  = "RolloutPaused"
-	scaling        = "Scaling"
+	justScaled     = "Scaling"
 	surgeUnplaced  = "SurgeUnplaced"
 )
 
@@ -39,7 +40,7 @@ func explainer() lifecycle.Explainer {
 			{Code: rolloutPartial, Means: "A person has rolled the newest revision out to only a part of the pods."},
 			{Code: rolloutPaused, Means: "A person has paused the rollout, so edits don't reach the pods."},
 			{Code: surgeUnplaced, Means: "A rollout starts a new pod before it stops an old one, and no machine has room for both."},
-			{Code: scaling, Means: "The number of pods has just changed with the load, and the pods are still being added or removed."},
+			{Code: justScaled, Means: "The number of pods has just changed with the load, and the pods are still being added or removed."},
 			{Code: CodeScaleAtMax, Means: "The load needs more pods than spec.scale.max allows."},
 			{Code: CodeLoadUnknown, Means: "A part of the load can't be measured or trusted, so spec.scale does not follow it."},
 			{Code: CodeNotJudged, Means: "spec.rollbackOnErrors lacks the requests to compare a new revision with the previous one."},
@@ -64,7 +65,7 @@ func explainer() lifecycle.Explainer {
 // supports returns a deployment's pods, and the job that its rollout waits for.
 func supports(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
 	list := []lifecycle.Support{{Keys: backend.Children(s, of.Object.Key).Keys(), Vital: true}}
-	if job, err := s.Parse(of.Object.Derived.String(awaited)); err == nil {
+	if job, err := s.Parse(derivedOf(of.Object).Revisions.AwaitedJob); err == nil {
 		list = append(list, lifecycle.Support{Keys: []api.Key{job}})
 	}
 	return list
@@ -82,7 +83,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 	f := finding.Finding{Code: noPods, Severity: finding.Notice}
 	switch {
-	case len(pods) == 0 && of.Object.Fields.Has("spec.scaling"):
+	case len(pods) == 0 && fields.DeploymentSpec(of.Object.Fields).HasScaling():
 		f.Sentence = fmt.Sprintf("%s has no pods, because the loop in its spec.scaling has scaled it to 0", key)
 		f.Intended = true
 	case len(pods) == 0:
@@ -102,7 +103,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 func ended(pods backend.Pods) bool {
 	for _, o := range pods {
-		if running, _ := o.Field("status.running"); running != "false" {
+		if status := fields.PodStatus(o.Status()); !status.HasRunning() || status.Running() {
 			return false
 		}
 	}
@@ -111,20 +112,21 @@ func ended(pods backend.Pods) bool {
 
 // mixedImages reports pods of one revision that run different images. A restart of one pod resolves its tags again.
 func mixedImages(key api.Key, pods backend.Pods) []finding.Finding {
-	const revision = "spec.parent.revision"
-	digest := func(o *lifecycle.Object, container string) string { return servingPod{object: o}.digest(container) }
+	digest := func(o *lifecycle.Object, container string) string {
+		return fields.PodStatus(o.Results["image"].Outputs).Images().Get(container)
+	}
 
 	for _, o := range pods {
 		first := pods[0]
-		for _, name := range o.Fields.Keys("spec.containers") {
+		for name, container := range fields.PodSpec(o.Fields).Containers().All() {
 			one, other := digest(first, name), digest(o, name)
-			if one == other || one == "" || other == "" || o.Fields[revision] != first.Fields[revision] {
+			if one == other || one == "" || other == "" || parentOf(o).Revision() != parentOf(first).Revision() {
 				continue
 			}
 			return []finding.Finding{{
 				Code: imagesDiffer, Severity: finding.Notice, Figures: map[string]string{"container": name},
 				Sentence: fmt.Sprintf("%s and %s run different builds of %s, because that tag has moved between their starts",
-					first.Key, o.Key, o.Fields.String(api.Child("spec.containers", name)+".image")),
+					first.Key, o.Key, container.Image()),
 				Remedy: finding.Run("Give each build a tag of its own. %s makes all pods run the build that has the tag now.",
 					"peer restart "+key.String()),
 			}}
@@ -135,19 +137,18 @@ func mixedImages(key api.Key, pods backend.Pods) []finding.Finding {
 
 // halfRolled reports a rollout that a person has left unfinished.
 func halfRolled(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
-	status := o.Results["pods"].Outputs
-	updated, all := status.Int("status.updated"), status.Int("status.replicas")
+	rollout, updated, all := fields.DeploymentLifecycle(o.Fields), statusOf(o).Updated(), statusOf(o).Replicas()
 	f := finding.Finding{Figures: map[string]string{"updated": strconv.FormatInt(updated, 10), "replicas": strconv.FormatInt(all, 10)}}
 	share := fmt.Sprintf("%d of %d pods run the newest revision", updated, all)
 
 	switch {
-	case o.Fields.Bool(FieldPaused):
+	case rollout.Paused():
 		f.Code, f.Severity = rolloutPaused, finding.Warning
 		f.Sentence = fmt.Sprintf("the rollout of %s is paused, so edits don't reach its pods; %s", o.Key, share)
 		f.Remedy = finding.Run("Finish it with %s.", fmt.Sprintf("peer roll %s 100%%", o.Key))
-	case o.Fields.Has(FieldPercent) && o.Fields.Int(FieldPercent) < 100 && updated < all:
+	case rollout.HasPercent() && rollout.Percent() < 100 && updated < all:
 		f.Code, f.Severity = rolloutPartial, finding.Notice
-		f.Sentence = fmt.Sprintf("%s is rolled out to %d%%: %s", o.Key, o.Fields.Int(FieldPercent), share)
+		f.Sentence = fmt.Sprintf("%s is rolled out to %d%%: %s", o.Key, rollout.Percent(), share)
 		f.Remedy = finding.Run("If the new pods fail, go back with `peer roll "+o.Key.String()+" abort`. If they work, finish with %s.",
 			fmt.Sprintf("peer roll %s 100%%", o.Key))
 	default:
@@ -165,7 +166,7 @@ func newestPods(pods backend.Pods) []string {
 	var highest int64
 	names := map[int64][]string{}
 	for _, o := range pods {
-		revision := o.Fields.Int("spec.parent.revision")
+		revision := parentOf(o).Revision()
 		highest, names[revision] = max(highest, revision), append(names[revision], o.Key.String())
 	}
 	return names[highest]
@@ -204,7 +205,8 @@ func needsNoMore(spec, other api.Fields) bool {
 // last number of a loop stays in effect when its program has ended.
 func overruled(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	const timeToReport = 30 * time.Second
-	loop, written := o.Fields.String("spec.scaling"), o.Fields.Int("spec.replicas")
+	spec := fields.DeploymentSpec(o.Fields)
+	loop, written := spec.Scaling(), spec.Replicas()
 	if loop == "" {
 		return nil
 	}
@@ -214,8 +216,9 @@ func overruled(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 		Code: replicasUnused, Severity: finding.Notice, Figures: map[string]string{"loop": loop},
 		Remedy: finding.Run("Check that the loop's program runs on every machine, or remove spec.scaling with %s.", "peer edit "+o.Key.String()),
 	}
-	switch set := o.Derived.Int(scaledReplicas); {
-	case !o.Derived.Has(scaledReplicas) && s.Now.Sub(created) > timeToReport:
+	reported := derivedOf(o).Scaling.Replicas
+	switch set := reported.Int(); {
+	case reported == "" && s.Now.Sub(created) > timeToReport:
 		f.Sentence = fmt.Sprintf("%s does not scale, because the loop %s of its spec.scaling has set no number of pods", o.Key, loop)
 	case set < written && set > 0 && !edited.IsZero():
 		f.Sentence = fmt.Sprintf("%s has spec.replicas: %d, but the loop %s of its spec.scaling last set %d, and that counts",
@@ -242,12 +245,12 @@ func shadowed(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	key := of.Object.Key.String()
 	if step.Code == api.RolledBack {
-		f.Since = of.Object.Results["pods"].Outputs.Time(fieldFailed)
+		f.Since = statusOf(of.Object).Loops().Deployment().Failed()
 	}
 
 	parked, onlyParked := waitsForResume(s, of.Object)
 	switch {
-	case step.Code == api.RolledBack && of.Object.Results["pods"].Outputs.Has("status.trial.proven"):
+	case step.Code == api.RolledBack && statusOf(of.Object).Trial().Proven():
 		f.Remedy = finding.Run("The spec has worked before. Correct the config or secret that has changed, or undo its change with "+
 			"`peer rollback`. If the cause was elsewhere, run %s.", "peer roll "+key+" retry")
 	case step.Code == api.RolledBack:
@@ -258,8 +261,18 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		}
 	case step.Step == StepPods && onlyParked:
 		f.Sentence, f.Remedy, f.Intended = key+": "+parked.Sentence, parked.Remedy, true
-	case step.State == lifecycle.StateRunning && of.Object.Derived.Has(awaited):
-		f.Because, _ = s.Parse(of.Object.Derived.String(awaited))
+	case step.State == lifecycle.StateRunning && derivedOf(of.Object).Revisions.AwaitedJob != "":
+		f.Because, _ = s.Parse(derivedOf(of.Object).Revisions.AwaitedJob)
 	}
 	return f
+}
+
+// waitsForResume returns the finding of a parked pod, if all other pods of a deployment serve or are parked, too.
+func waitsForResume(s *lifecycle.Scene, o *lifecycle.Object) (finding.Finding, bool) {
+	pods := backend.Children(s, o.Key)
+	others := slices.DeleteFunc(slices.Clone(pods), pod.Parked)
+	if len(others) == len(pods) || len(others.Serving(s)) < len(others) {
+		return finding.Finding{}, false
+	}
+	return pod.WhileParked(pods[slices.IndexFunc(pods, pod.Parked)]), true
 }

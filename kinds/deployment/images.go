@@ -7,151 +7,135 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/digests"
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/kinds/internal/fields"
 )
 
 // A revision keeps the digests of its first ready pod. All later pods get them, and so does a rollback to it.
-//
-// The digests of the pods are read from the cluster, and are no derived fields. Otherwise peers of earlier releases
-// would hash other reads, and never see the deployment converge.
 
-// servingPod is a pod that is ready with its spec.
-type servingPod struct {
-	slot     *slot
-	object   *lifecycle.Object
-	revision int64
+// images are the digests that belong to a deployment's revisions.
+type images struct {
+	History *digests.History
+	// Locked is true if pods get the digests of their revisions. UnlockedUpTo is [status.UnlockedUpTo].
+	Locked       bool
+	UnlockedUpTo int64
+	// Outdated has the slots whose pods have the newest template, but run another image.
+	Outdated map[int]bool
 }
 
-func (p servingPod) digest(container string) string {
-	return p.object.Results["image"].Outputs.String(api.Child("status.images", container))
-}
-
-// trusted reports whether a manager has resolved the pod's tags. A member must not choose the image of other pods.
-func (p servingPod) trusted() bool { return !p.object.Results["image"].Untrusted }
-
-// fieldExempt has the last revision that began before all peers understood locks. Its pods may run different digests, and
-// must not restart because of an upgrade.
-const fieldExempt = "status.loops." + LoopDeployment + ".exempt"
-
-// learnImages records the digests that the pods run, and marks the pods that must change to those of their revision.
-// restores is the revision of which the newest one is a rollback, or 0.
-func (d *deployment) learnImages(c lifecycle.Cluster, restores uint64) {
-	d.images, d.locks = digests.Read(d.in.Previous, LoopDeployment), digests.Supported(c)
+// recordImages adds the digests that the pods run to the history, and finds the pods that must change to those of their revision.
+func recordImages(s state, t *templates) images {
+	im := images{History: digests.Load(s.Last.Digests), Locked: s.AllLockDigests, Outdated: map[int]bool{}}
 	switch {
-	case !d.locks:
-		d.exempt = d.revs[d.newest]
-	case d.in.Previous.Has(fieldExempt):
-		d.exempt = d.in.Previous.Int(fieldExempt)
+	case !im.Locked:
+		im.UnlockedUpTo = s.Revisions.Newest
+	case s.Last.UnlockedUpTo.Present:
+		im.UnlockedUpTo = s.Last.UnlockedUpTo.Value
 	default:
-		d.exempt = d.in.Previous.Int("status.newest")
+		im.UnlockedUpTo = s.Last.Newest
 	}
-	d.restoreImages(int64(restores))
-
-	byRevision, waiting := map[int64][]servingPod{}, false
-	for i := range d.slots {
-		s := &d.slots[i]
-		o, ok := c.Object(d.key(s.index))
-		if !ok || s.leaving {
-			continue
-		}
-
-		revision, known := d.revs[s.template]
-		if !known {
-			revision = o.Fields.Int("spec.parent.revision")
-		}
-		if s.serving && s.running {
-			byRevision[revision] = append(byRevision[revision], servingPod{s, o, revision})
-		} else {
-			waiting = true
-		}
+	if s.Restores > 0 {
+		im.restore(t.get(t.Newest), s.Restores)
 	}
 
-	for _, revision := range slices.Sorted(maps.Keys(byRevision)) {
-		d.learnRevision(byRevision[revision], !waiting && len(byRevision) == 1)
+	readyPods, allReady := map[int64][]slot{}, true // by revision
+	for _, p := range s.Slots {
+		revision := s.Details[p.Index].Revision
+		if t.has(p.Template) {
+			revision = t.get(p.Template).Revision
+		}
+		if p.ready() {
+			readyPods[revision] = append(readyPods[revision], p)
+		}
+		allReady = allReady && (p.ready() || p.leaving())
 	}
+
+	for _, revision := range slices.Sorted(maps.Keys(readyPods)) {
+		im.recordRevision(s, t, revision, readyPods[revision], allReady && len(readyPods) == 1)
+	}
+	return im
 }
 
-// restoreImages gives the newest revision the digests of the one that it restores, unless it has its own by now.
-func (d *deployment) restoreImages(restored int64) {
-	spec, newest := d.templates[d.newest], d.revs[d.newest]
-	for _, container := range spec.Keys("spec.containers") {
-		if source := digests.SourceOf(spec, container); restored > 0 && !d.images.Has(container, newest) {
-			d.images.Record(container, newest, source, d.images.Lookup(container, restored, source))
+// restore gives the newest revision the digests of the one that it rolls back to, unless it has its own by now.
+func (im images) restore(newest template, restored int64) {
+	for _, container := range fields.PodSpec(newest.Spec).Containers().Keys() {
+		if source := digests.SourceOf(newest.Spec, container); !im.History.Has(container, newest.Revision) {
+			im.History.Record(container, newest.Revision, source, im.History.Lookup(container, restored, source))
 		}
 	}
 }
 
-// learnRevision handles the serving pods of one revision. all is true if the deployment has no other pods.
-func (d *deployment) learnRevision(pods []servingPod, all bool) {
-	first, stale := pods[max(slices.IndexFunc(pods, servingPod.trusted), 0)], map[*slot]bool{}
-	containers := first.object.Fields.Keys("spec.containers")
-	d.images.RecordRemovals(first.revision, containers)
+// recordRevision handles the ready pods of one revision. all is true if the deployment has no other pods.
+// Only the digests that a manager has resolved count, since a member must not choose the image of other pods.
+func (im images) recordRevision(s state, t *templates, revision int64, pods []slot, all bool) {
+	trusted := slices.IndexFunc(pods, func(p slot) bool { return !s.Details[p.Index].Untrusted })
+	first := s.Details[pods[max(trusted, 0)].Index]
+	containers := fields.PodSpec(first.Spec).Containers().Keys()
+	im.History.RecordRemovals(revision, containers)
 
 	for _, container := range containers {
-		source := digests.SourceOf(first.object.Fields, container)
-		if d.images.Lookup(container, first.revision, source) == "" && first.trusted() {
-			d.images.Record(container, first.revision, source, first.digest(container))
+		source, digest := digests.SourceOf(first.Spec, container), first.Digests[container]
+		if im.History.Lookup(container, revision, source) == "" && !first.Untrusted {
+			im.History.Record(container, revision, source, digest)
 		}
 
-		wanted, agree := d.images.Lookup(container, first.revision, source), all && first.trusted()
+		wanted, agree := im.History.Lookup(container, revision, source), all && !first.Untrusted
 		for _, p := range pods {
-			stale[p.slot] = stale[p.slot] || d.deviates(p, container, wanted)
-			agree = agree && !stale[p.slot] && p.digest(container) == first.digest(container)
+			details := s.Details[p.Index]
+			deviates := p.Template == t.Newest && wanted != "" && details.Digests[container] != wanted
+			if deviates && im.mayCorrect(s, t.get(t.Newest), details, container) {
+				im.Outdated[p.Index] = true
+			}
+			agree = agree && !im.Outdated[p.Index] && details.Digests[container] == digest
 		}
 		if agree { // also after `peer restart` has resolved the tag again in each pod
-			d.images.Record(container, first.revision, source, first.digest(container))
-		}
-	}
-
-	for _, p := range pods {
-		if stale[p.slot] {
-			p.slot.template += " with another image"
+			im.History.Record(container, revision, source, digest)
 		}
 	}
 }
 
-// deviates reports whether a pod must change because it runs another digest than the newest revision. The end of a
-// rollout is final, and so is a person's restart of the pod.
-func (d *deployment) deviates(p servingPod, container, wanted string) bool {
-	f, refresh := p.object.Fields, api.Child("spec.containers", container)+".refresh"
-	if p.slot.template != d.newest || p.revision <= d.exempt || p.digest(container) == wanted || wanted == "" {
-		return false
-	}
+// mayCorrect reports whether a pod of the newest revision is updated for running another digest. The end of a rollout is final, and so
+// is a person's restart of the pod.
+func (im images) mayCorrect(s state, newest template, p podDetails, container string) bool {
+	refresh := refreshPath(container)
+	ended := !s.Last.Trial.Complete.IsZero() && s.Last.Newest == newest.Revision
+	restarted := p.Restarted && p.Revision == newest.Revision
+	return newest.Revision > im.UnlockedUpTo && !ended && !restarted &&
+		p.Spec[refresh] != im.podSpec(newest)[refresh] // otherwise an update would write nothing
+}
 
-	ended := d.in.Previous.Has("status.trial.complete") && d.in.Previous.Int("status.newest") == p.revision
-	restarted := f.Int("lifecycle.restart") != 0 && f.Int("spec.parent.revision") == p.revision
-	unchanged := f[refresh] == d.podSpec(d.newest)[refresh] // changing the pod would write nothing
-	return !ended && !restarted && !unchanged
+// markOutdated gives the outdated pods a template that no revision has, so that the rollout updates them.
+func (im images) markOutdated(slots []slot) []slot {
+	slots = slices.Clone(slots)
+	for i, p := range slots {
+		if im.Outdated[p.Index] {
+			slots[i].Template += " with another image"
+		}
+	}
+	return slots
 }
 
 // podSpec returns the spec of a template's pods, with the digests that are known.
-func (d *deployment) podSpec(template string) api.Fields {
-	spec, revision := d.templates[template].Clone(), d.revs[template]
-	for _, container := range spec.Keys("spec.containers") {
+func (im images) podSpec(t template) api.Fields {
+	spec := t.Spec.Clone()
+	for _, container := range fields.PodSpec(spec).Containers().Keys() {
 		source := digests.SourceOf(spec, container)
-		digest := d.images.Lookup(container, revision, source)
-		if d.locks && digest != "" && !strings.Contains(source.Image, "@") {
-			spec[api.Child("spec.containers", container)+".refresh"] = api.Str(digests.Lock(source.Refresh, revision, digest))
+		digest := im.History.Lookup(container, t.Revision, source)
+		if im.Locked && digest != "" && !strings.Contains(source.Image, "@") {
+			spec[refreshPath(container)] = api.Str(digests.Lock(source.Refresh, t.Revision, digest))
 		}
 	}
 	return spec
 }
 
-// writeImages adds the digests to the outputs. A revision that has failed keeps none, so that a retry resolves its tags again.
-func (d *deployment) writeImages(out lifecycle.Outputs, trial api.Fields) {
-	if trial.Has("failure") && !trial.Has("proven") {
-		d.images.Forget(d.revs[d.newest])
-	}
-	d.images.Write(out, d.in.Fields)
-	out[fieldExempt] = api.Int(d.exempt)
+func refreshPath(container string) string {
+	return api.Join("spec", "containers", container, "refresh")
 }
 
-// newestPodSpec implements [lifecycle.Rollout.Child].
-func newestPodSpec(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	fields := o.Fields.Clone()
-	maps.Copy(fields, derive(o, c))
-
-	d := newDeployment(lifecycle.Inputs{Key: o.Key, ID: o.ID, Fields: fields, Previous: o.Results["pods"].Outputs})
-	d.learnImages(c, o.Revisions.Restores)
-	return d.podSpec(d.newest)
+// stored returns the digests for the status. A revision that has failed keeps none, so that a retry resolves its tags again.
+func (im images) stored(s state, trial trial) digests.Stored {
+	history := im.History
+	if trial.failed() && !trial.ValuesOnly {
+		history = history.Without(s.Revisions.Newest)
+	}
+	return history.Store(api.Fields(s.Spec))
 }

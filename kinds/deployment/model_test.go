@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"starling.dev/starling/lifecycle"
 )
 
 // This file models the pods of a deployment and the people who disturb them. The decisions are the real ones.
@@ -33,6 +35,8 @@ type version uint8
 
 func (v version) String() string { return "ABCDEF"[v : v+1] }
 
+func (v version) hash() hash { return hash(v.String()) }
+
 // versions is a set.
 type versions uint8
 
@@ -41,7 +45,7 @@ func (s versions) has(v version) bool { return s&(1<<v) != 0 }
 func (s versions) proofs() (p proofs) {
 	for v := range version(maxVersions) {
 		if s.has(v) {
-			p = append(p, v.String())
+			p = append(p, v.hash())
 		}
 	}
 	return p
@@ -207,45 +211,54 @@ func (s setup) see(w world) (slots []slot) {
 		}
 
 		isStalled := p.phase == failing || p.phase == unplaced
-		seen := slot{index: i, template: p.version.String(), serving: p.serves(), running: p.serves(), leaving: p.phase == leaving}
-		seen.young = p.phase == proving && !(s.trustsReadiness && w.wrongProbe.has(p.version))
-		seen.failing, seen.stalled, seen.blocked = isStalled, isStalled, p.phase == unplaced
-		seen.displacement, seen.turn = when(p.displaced, "m1"), when(p.hasTurn, "m1")
-		seen.inService, seen.declined = p.displaced && p.serves(), p.declined
+		seen := slotOf(i, p.version.hash(), p.serves())
+		if p.phase == leaving {
+			seen.State = lifecycle.ChildLeaving
+		}
+		seen.JustStarted = p.phase == proving && !(s.trustsReadiness && w.wrongProbe.has(p.version))
+		seen.KeepsFailing, seen.Stalled, seen.Unplaceable = isStalled, isStalled, p.phase == unplaced
+		seen.Displacement, seen.Turn = when(p.displaced, "m1"), when(p.hasTurn, "m1")
+		seen.InService, seen.Declined = p.displaced && p.serves(), p.declined
 		slots = append(slots, seen)
 	}
 	return slots
 }
 
+// decision is what the stages that the model covers have concluded.
+type decision struct {
+	turns
+	edits
+}
+
 // decide lets the deployment decide, and returns a breach of an invariant.
 func (s setup) decide(w world, overdue bool) (next world, isStuck bool, fault string) {
-	r := rollout{slots: s.see(w), bounds: s.bounds, overdue: overdue}
-	r.goal = slices.Repeat([]string{w.wanted.String()}, s.replicas)
-	r.want = r.goal
+	slots, goal := s.see(w), slices.Repeat([]hash{w.wanted.hash()}, s.replicas)
+	to := targets{Goal: goal, Allowed: goal}
 
-	proven := w.recorded.proofs().with(r.slots)
+	proven := w.recorded.proofs().with(slots)
 	if w.wanted != w.newest {
-		proven = proven.without(w.newest.String())
+		proven = proven.without(w.newest.hash())
 	}
 	if !s.noCandidates {
-		r.candidate = candidateOf(r.goal[0], slices.Max(proven), proven, false, s.volumes)
+		to.Candidate = candidateOf(goal[0], slices.Max(proven), proven, false, s.volumes)
 	}
-	d := r.decide()
+	d := decision{turns: giveTurns(slots, s.bounds, overdue)}
+	d.edits = planEdits(d.turns, to, s.bounds)
 
 	next = s.apply(w, d)
-	if len(d.moves) == 0 { // the engine discards the outputs otherwise
+	if len(d.Now) == 0 { // the engine discards the outputs otherwise
 		next = s.record(next, d, proven)
 	}
 	for _, check := range []func(before, after world, d decision, overdue bool) string{s.keepsBounds, s.keepsBoundsOfMoves, s.confinesTrial} {
 		if fault := check(w, next, d, overdue); fault != "" {
-			return next, false, fmt.Sprintf("%s, by the moves %v", fault, d.moves)
+			return next, false, fmt.Sprintf("%s, by the edits %v", fault, d.Now)
 		}
 	}
-	return next, d.stuck, ""
+	return next, d.Stuck, ""
 }
 
 func (s setup) apply(w world, d decision) world {
-	for _, m := range d.moves {
+	for _, m := range d.Now {
 		p := &w.pods[m.slot]
 		if m.remove {
 			*p = modelPod{phase: leaving, version: p.version}
@@ -268,8 +281,8 @@ func (s setup) apply(w world, d decision) world {
 
 // record stores the outputs of a decision.
 func (s setup) record(w world, d decision, proven proofs) world {
-	for _, seen := range d.slots {
-		w.pods[seen.index].hasTurn = seen.turn != ""
+	for _, seen := range d.Slots {
+		w.pods[seen.Index].hasTurn = seen.Turn != ""
 	}
 	w.recorded = 0
 	for _, template := range proven {
@@ -316,7 +329,7 @@ func (s setup) keepsBounds(before, after world, d decision, _ bool) string {
 	}
 
 	taken := 0
-	for _, m := range d.moves {
+	for _, m := range d.Now {
 		if before.pods[m.slot].serves() {
 			taken++
 		}
@@ -344,7 +357,7 @@ func (s setup) keepsBoundsOfMoves(before, after world, _ decision, overdue bool)
 
 // confinesTrial checks invariant 20.
 func (s setup) confinesTrial(before, after world, d decision, _ bool) string {
-	for _, m := range d.moves {
+	for _, m := range d.Now {
 		was, v := before.pods[m.slot], after.pods[m.slot].version
 		switch {
 		case m.remove || m.slot >= s.replicas:

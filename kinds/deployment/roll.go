@@ -5,132 +5,159 @@ import (
 	"slices"
 )
 
-// slot is one pod of a deployment, as its executor sees it.
-type slot struct {
-	index    int
-	template string // hash of its desired template
-	serving  bool   // it accepts connections, and is not about to stop
-	running  bool   // it runs its template
-	leaving  bool   // it is being deleted
-	// proving is true while it is ready with an unproven template, but has not passed all its probes, or has only just started.
-	// It is young then.
-	proving   bool
-	completed bool // it has no ports, has exited with 0, and is not restarted
-	failing   bool // see keepsFailing; only known beside an additional pod
-	absent    bool // see isAbsent and hasLocalFault
-	// disqualified is true if it proves nothing although it serves: its revision is rejected, or a first pod is still young.
-	disqualified bool
-	departure
-}
+// This file plans the edits of pods.
 
-// works reports whether a pod serves with its template, and nothing is left to prove.
-func (s slot) works() bool { return s.serving && s.running && !s.proving }
-
-// mayChange reports whether a pod can get another template now. If the rollout yields, it leaves the serving pods alone.
-func (s slot) mayChange(yields bool) bool {
-	isBusy := s.leaving || s.fallback != "" || (s.moving() && !s.stalled)
-	return !isBusy && !(yields && (s.serving || s.inService))
-}
-
-// move is one change: it removes the slot's pod, or sets the pod's template and creates the pod if
-// necessary.
-type move struct {
+// edit deletes a slot's pod, or gives it a template, and creates it if necessary.
+type edit struct {
 	slot     int
-	template string
+	template hash
 	remove   bool
 }
 
-// roll returns the changes to begin now, so that in the end slot i runs want[i], for every i below
-// replicas, and no other pods exist.
+// edits are the next steps of a rollout.
+type edits struct {
+	// Now begin at once. Next wait only for pods that are warming up.
+	Now, Next []edit
+}
+
+// targets says what the replicas should run.
+type targets struct {
+	// Goal has the template of each replica in the end. Allowed is the same, except for the pods that must keep theirs for now.
+	Goal, Allowed []hash
+	Candidate     candidate
+	// Paused is true if pods are only created and deleted, and none is updated.
+	Paused bool
+}
+
+// planEdits returns the edits that the bounds allow beside the moves.
+func planEdits(t turns, to targets, b bounds) (e edits) {
+	if anyWarmsUp(t.Slots, to.Goal) {
+		e.Next = roll(t.Slots, to, b)
+		b = b.sparingNone(len(t.Slots))
+	}
+	if !t.Unrecorded { // an edit would make the engine discard the status with the new turn
+		e.Now = roll(t.Slots, to, b)
+	}
+	return e
+}
+
+// anyWarmsUp reports whether a pod with a template of the goal has yet to show that it will stay up.
+func anyWarmsUp(slots []slot, goal []hash) bool {
+	return slices.ContainsFunc(slots, func(p slot) bool { return p.warmingUp() && slices.Contains(goal, p.Template) })
+}
+
+// roll returns the edits to begin now, so that in the end each replica runs its allowed template, and no other pods exist.
+// There are none if all that remains is to wait.
 //
-// A pod that has been changed is not serving until it is seen to serve again. Whatever the order of
-// events, there are therefore never more than surge additional pods, and no move leaves fewer than
-// replicas - unavailable pods serving. Pods that don't serve are removed freely, and get any template but the candidate. If a
-// pod can't be changed within the bounds, a surge pod is created first, in a slot beyond the
-// replicas. The moves are in the order in which they were decided. There are no moves if all that
-// remains is to wait.
+// A pod that has been updated is not serving until it is seen to serve again. Whatever the order of events, there are therefore never
+// more than surge pods beyond the replicas, and no edit leaves fewer than replicas - unavailable pods serving. Pods that don't serve are
+// deleted freely, and get any template but the candidate. If a pod can't be updated within the bounds, a surge pod is created first.
 //
-// Pods that leave their machines go first. They keep their templates meanwhile, so a failing revision can't hold them up.
-func roll(slots []slot, want []string, c candidate, b bounds, paused bool) []move {
-	r := &rolling{bounds: b, total: len(slots), byIndex: map[int]slot{}}
-	for _, s := range slots {
-		r.byIndex[s.index] = s
-		if s.serving && !s.leaving && !s.moving() {
+// Displaced pods come first. They keep their templates meanwhile, so a failing revision can't hold them up.
+func roll(slots []slot, to targets, b bounds) []edit {
+	// surge has a template for each surge pod that would help, the most urgent first.
+	surge := standIns(slots, b)
+	r := newPlanner(slots, b, len(surge) > 0)
+
+	r.fallBack(slots)
+	if !to.Paused && !r.movesFirst {
+		slots = r.removeStaleSurge(slots, to.Allowed)
+	}
+
+	allowed, canaries := r.confine(slots, to)
+	r.createMissing(allowed)
+	if !to.Paused {
+		surge = slices.Concat(surge, r.update(allowed), canaries)
+	}
+
+	// A replica that must move, and finds no room, gets the room of the surge pods. If it has been updated, it only seems not to serve:
+	// it keeps its old containers until it has a machine. So it counts as serving, which lets the surge pods go.
+	awaitsRoom := func(p slot) bool { return p.Index < b.replicas && p.lacksRoom() && p.InService && !p.serving() }
+	if n := count(slots, awaitsRoom); n > 0 {
+		surge, r.serving = nil, r.serving+n
+	}
+
+	kept := r.trimSurge(slots, surge)
+	r.createSurge(kept, surge)
+	return r.edits
+}
+
+// planner collects edits, and keeps them within the bounds.
+type planner struct {
+	bounds
+	byIndex map[int]slot
+	// movesFirst is true while displaced pods wait for stand-ins. No serving pod is updated then.
+	movesFirst bool
+	// total and serving count the pods after the edits so far. Moving pods don't count as serving.
+	total, serving int
+	edits          []edit
+}
+
+func newPlanner(slots []slot, b bounds, movesFirst bool) *planner {
+	r := &planner{bounds: b, byIndex: make(map[int]slot, len(slots)), movesFirst: movesFirst, total: len(slots)}
+	for _, p := range slots {
+		r.byIndex[p.Index] = p
+		if p.serving() && !p.moving() {
 			r.serving++
 		}
-		if s.fallback != "" {
-			r.moves = append(r.moves, move{slot: s.index, template: s.fallback})
-		}
-		if s.moving() && b.surge > 0 {
-			r.unavailable = min(r.unavailable, 0) // the additional pod stays until the end of the move
+		if p.moving() && b.surge > 0 {
+			r.unavailable = min(r.unavailable, 0) // its stand-in stays until the end of the move
 		}
 	}
-
-	held := standIns(slots, b)
-	yields := len(held) > 0
-	if !paused && !yields {
-		slots = r.dismiss(slots, want)
-	}
-	want, trial := r.confine(slots, want, c, yields, paused)
-	r.fill(want)
-	if !paused {
-		held = slices.Concat(held, r.change(want, yields), trial)
-	}
-	if n := count(slots, func(s slot) bool { return s.editWaits() && s.index < b.replicas }); n > 0 { // additional pods give up their room
-		held, r.serving = nil, r.serving+n
-	}
-	kept := r.shed(slots, held)
-	r.help(kept, held)
-	return r.moves
+	return r
 }
 
-// rolling is the state of a decision. serving and total already include the moves so far.
-type rolling struct {
-	bounds
-	byIndex        map[int]slot
-	total, serving int
-	moves          []move
+// mayUpdate reports whether a pod can get another template, if the bounds allow it.
+func (r *planner) mayUpdate(p slot) bool {
+	isBusy := p.leaving() || p.Fallback != "" || (p.moving() && !p.Stalled)
+	return !isBusy && !(r.movesFirst && (p.serving() || p.InService))
 }
 
-// disturb takes a pod out of service, if the bounds allow it.
-func (r *rolling) disturb(s slot) bool {
-	if !s.serving {
+// takeOutOfService counts a pod as no longer serving, and reports whether the bounds allow that.
+func (r *planner) takeOutOfService(p slot) bool {
+	least := r.replicas - r.unavailable
+	switch {
+	case !p.serving():
 		return true
-	}
-	if s.moving() { // it is not counted
-		return r.serving >= r.replicas-r.unavailable
-	}
-	if r.serving-1 < r.replicas-r.unavailable {
+	case p.moving(): // it is not counted
+		return r.serving >= least
+	case r.serving <= least:
 		return false
 	}
 	r.serving--
 	return true
 }
 
-func (r *rolling) create(index int, template string) bool {
+// create adds a pod, and reports whether the bounds allow that.
+func (r *planner) create(index int, template hash) bool {
 	if r.total >= r.replicas+r.surge {
 		return false
 	}
 	r.total++
-	r.moves = append(r.moves, move{slot: index, template: template})
+	r.edits = append(r.edits, edit{slot: index, template: template})
 	return true
 }
 
-// fill creates the missing pods.
-func (r *rolling) fill(want []string) {
-	for i, template := range want {
-		if _, exists := r.byIndex[i]; !exists {
-			r.create(i, template)
+// surgePods returns the pods beyond the replicas that are not being deleted.
+func (r *planner) surgePods(slots []slot) []slot {
+	return slices.DeleteFunc(slices.Clone(slots), func(p slot) bool { return p.Index < r.replicas || p.leaving() })
+}
+
+// fallBack gives displaced pods the templates back that they still run.
+func (r *planner) fallBack(slots []slot) {
+	for _, p := range slots {
+		if p.Fallback != "" {
+			r.edits = append(r.edits, edit{slot: p.Index, template: p.Fallback})
 		}
 	}
 }
 
-// dismiss removes the additional pods that serve with a template for which no pod waits, and returns the other slots.
-// That makes room for an additional pod with the template that is awaited.
-func (r *rolling) dismiss(slots []slot, want []string) []slot {
-	var awaited []string
-	for i, template := range want {
-		if s, exists := r.byIndex[i]; exists && s.template != template {
+// removeStaleSurge deletes the surge pods that serve with a template for which no replica waits, and returns the other slots.
+// That makes room for a surge pod with the template that is awaited.
+func (r *planner) removeStaleSurge(slots []slot, allowed []hash) []slot {
+	var awaited []hash
+	for i, template := range allowed {
+		if p, exists := r.byIndex[i]; exists && p.Template != template {
 			awaited = append(awaited, template)
 		}
 	}
@@ -139,71 +166,75 @@ func (r *rolling) dismiss(slots []slot, want []string) []slot {
 	}
 
 	var others []slot
-	for _, s := range slots {
-		if s.index >= r.replicas && s.serving && !s.leaving && !slices.Contains(awaited, s.template) && r.disturb(s) {
-			r.moves = append(r.moves, move{slot: s.index, remove: true})
+	for _, p := range slots {
+		if p.Index >= r.replicas && p.serving() && !slices.Contains(awaited, p.Template) && r.takeOutOfService(p) {
+			r.edits = append(r.edits, edit{slot: p.Index, remove: true})
 		} else {
-			others = append(others, s)
+			others = append(others, p)
 		}
 	}
 	return others
 }
 
-// change changes the templates of pods. It returns the templates of the pods that must wait until
-// others serve.
-func (r *rolling) change(want []string, yields bool) (held []string) {
-	for i, template := range want {
-		s, exists := r.byIndex[i]
-		switch {
-		case !exists || s.template == template || !s.mayChange(yields):
-		case r.disturb(s):
-			r.moves = append(r.moves, move{slot: i, template: template})
-		default:
-			held = append(held, template)
+func (r *planner) createMissing(allowed []hash) {
+	for i, template := range allowed {
+		if _, exists := r.byIndex[i]; !exists {
+			r.create(i, template)
 		}
 	}
-	return held
 }
 
-// shed removes pods beyond the replicas. It returns how many it keeps as surge pods for those that
-// wait. A surge pod that doesn't serve gets the template that is waiting.
-func (r *rolling) shed(slots []slot, held []string) (kept int) {
-	beyond := slices.DeleteFunc(slices.Clone(slots), func(s slot) bool { return s.index < r.replicas || s.leaving })
-	slices.SortFunc(beyond, func(a, b slot) int {
-		if a.serving != b.serving {
-			return cmp.Compare(rank(a), rank(b))
-		}
-		return cmp.Compare(a.index, b.index)
-	})
-	for _, s := range beyond {
+// update gives the replicas their templates. It returns those that must wait until more pods serve.
+func (r *planner) update(allowed []hash) (waiting []hash) {
+	for i, template := range allowed {
+		p, exists := r.byIndex[i]
 		switch {
-		case kept < min(r.surge, len(held)) && !s.cramped():
+		case !exists || p.Template == template || !r.mayUpdate(p):
+		case r.takeOutOfService(p):
+			r.edits = append(r.edits, edit{slot: i, template: template})
+		default:
+			waiting = append(waiting, template)
+		}
+	}
+	return waiting
+}
+
+// trimSurge deletes the surge pods that are not needed, and returns how many it keeps. One that doesn't serve gets the most urgent
+// template, so a failing canary becomes a stand-in.
+func (r *planner) trimSurge(slots []slot, needed []hash) (kept int) {
+	pods := r.surgePods(slots)
+	slices.SortFunc(pods, servingFirst)
+	for _, p := range pods {
+		switch {
+		case kept < min(r.surge, len(needed)) && !p.lacksRoom():
 			kept++
-			if !s.serving && s.template != held[0] {
-				r.moves = append(r.moves, move{slot: s.index, template: held[0]})
+			if !p.serving() && p.Template != needed[0] {
+				r.edits = append(r.edits, edit{slot: p.Index, template: needed[0]})
 			}
-		case r.disturb(s):
-			r.moves = append(r.moves, move{slot: s.index, remove: true})
+		case r.takeOutOfService(p):
+			r.edits = append(r.edits, edit{slot: p.Index, remove: true})
 		}
 	}
 	return kept
 }
 
-// rank sorts serving pods first, since they help most.
-func rank(s slot) int {
-	if s.serving {
-		return 0
+func servingFirst(a, b slot) int {
+	switch {
+	case a.serving() == b.serving():
+		return cmp.Compare(a.Index, b.Index)
+	case a.serving():
+		return -1
 	}
 	return 1
 }
 
-// help creates surge pods for the pods that must wait.
-func (r *rolling) help(kept int, held []string) {
-	for index := r.replicas; kept < min(r.surge, len(held)); index++ {
+// createSurge creates the surge pods that are needed beside those that were kept.
+func (r *planner) createSurge(kept int, needed []hash) {
+	for index := r.replicas; kept < min(r.surge, len(needed)); index++ {
 		if _, taken := r.byIndex[index]; taken {
 			continue
 		}
-		if !r.create(index, held[0]) {
+		if !r.create(index, needed[0]) {
 			return
 		}
 		kept++

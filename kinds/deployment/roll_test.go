@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"starling.dev/starling/lifecycle"
 )
 
 // TestShare compares Share with its definition, for every percentage and rounding.
@@ -55,14 +57,14 @@ func TestShareExamples(t *testing.T) {
 type fleet struct {
 	t     *rapid.T
 	b     bounds
-	want  []string
-	bad   string // a template that never becomes ready
+	want  []hash
+	bad   hash // a template that never becomes ready
 	pods  map[int]*fakePod
 	pause bool
 }
 
 type fakePod struct {
-	template string
+	template hash
 	up       bool // ready, with any template
 	done     bool // runs its template and is ready, as the executor sees it
 	leaving  bool
@@ -71,9 +73,13 @@ type fakePod struct {
 func (f *fleet) seen() []slot {
 	var slots []slot
 	for i, p := range f.pods {
-		slots = append(slots, slot{index: i, template: p.template, serving: p.done && !p.leaving, leaving: p.leaving})
+		seen := slotOf(i, p.template, p.done)
+		if p.leaving {
+			seen.State = lifecycle.ChildLeaving
+		}
+		slots = append(slots, seen)
 	}
-	slices.SortFunc(slots, func(a, b slot) int { return a.index - b.index })
+	slices.SortFunc(slots, func(a, b slot) int { return a.Index - b.Index })
 	return slots
 }
 
@@ -96,8 +102,8 @@ func (f *fleet) serving() (n int) {
 }
 
 // act lets the executor decide, and checks each move against the bounds.
-func (f *fleet) act() []move {
-	moves := roll(f.seen(), f.want, candidate{}, f.b, f.pause)
+func (f *fleet) act() []edit {
+	moves := roll(f.seen(), targets{Allowed: f.want, Paused: f.pause}, f.b)
 	for _, m := range moves {
 		p, exists := f.pods[m.slot]
 		served := exists && p.done
@@ -160,7 +166,7 @@ func (f *fleet) happen() bool {
 func TestRollKeepsItsBounds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &fleet{t: t, pods: map[int]*fakePod{}, b: drawBounds(t)}
-		f.bad = rapid.SampledFrom([]string{"", "B", "C"}).Draw(t, "bad")
+		f.bad = rapid.SampledFrom([]hash{"", "B", "C"}).Draw(t, "bad")
 		for i := range f.b.replicas {
 			f.pods[i] = &fakePod{template: "A", up: true, done: true}
 		}
@@ -196,7 +202,7 @@ func drawBounds(t *rapid.T) bounds {
 
 // aim changes the percentage, the templates or the pause.
 func (f *fleet) aim() {
-	names := []string{"A", "B", "C"}
+	names := []hash{"A", "B", "C"}
 	previous, next := rapid.SampledFrom(names).Draw(f.t, "previous"), rapid.SampledFrom(names).Draw(f.t, "next")
 	n := Share(int64(f.b.replicas), rapid.Int64Range(0, 100).Draw(f.t, "percent"), RoundNearest)
 	f.want = nil
@@ -224,7 +230,7 @@ func (f *fleet) settle() {
 		f.t.Fatalf("at rest there are %d pods, want %d: %+v", len(got), f.b.replicas, got)
 	}
 	for i, s := range got {
-		if s.index != i || s.template != f.want[i] || !s.serving {
+		if s.Index != i || s.Template != f.want[i] || !s.serving() {
 			f.t.Fatalf("at rest slot %d is %+v, want template %s", i, s, f.want[i])
 		}
 	}
@@ -232,51 +238,47 @@ func (f *fleet) settle() {
 
 // TestRollExamples shows the moves in typical situations.
 func TestRollExamples(t *testing.T) {
-	serving := func(n int, template string) (slots []slot) {
+	serving := func(n int, template hash) (slots []slot) {
 		for i := range n {
-			slots = append(slots, slot{index: i, template: template, serving: true})
+			slots = append(slots, slotOf(i, template, true))
 		}
 		return slots
 	}
 	for _, tt := range []struct {
 		name   string
 		slots  []slot
-		want   []string
+		want   []hash
 		b      bounds
 		paused bool
 		moves  string
 	}{
-		{"at rest", serving(3, "A"), []string{"A", "A", "A"}, bounds{3, 1, 0}, false, "[]"},
-		{"the first pods", nil, []string{"A", "A"}, bounds{2, 1, 0}, false, "[{0 A false} {1 A false}]"},
-		{"in place within unavailable", serving(3, "A"), []string{"B", "B", "A"}, bounds{3, 0, 1}, false, "[{0 B false}]"},
-		{"nothing to spare: a surge pod first", serving(3, "A"), []string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3 B false}]"},
+		{"at rest", serving(3, "A"), []hash{"A", "A", "A"}, bounds{3, 1, 0}, false, "[]"},
+		{"the first pods", nil, []hash{"A", "A"}, bounds{2, 1, 0}, false, "[{0 A false} {1 A false}]"},
+		{"in place within unavailable", serving(3, "A"), []hash{"B", "B", "A"}, bounds{3, 0, 1}, false, "[{0 B false}]"},
+		{"nothing to spare: a surge pod first", serving(3, "A"), []hash{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3 B false}]"},
 		{"the surge pod serves: in place", append(serving(3, "A"), slotOf(3, "B", true)),
-			[]string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{0 B false}]"},
+			[]hash{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{0 B false}]"},
 		{"the surge pod has helped", append([]slot{slotOf(0, "B", true)}, append(serving(3, "A")[1:], slotOf(3, "B", true))...),
-			[]string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
+			[]hash{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
 		{"aborted before the surge pod served", append(serving(3, "A"), slotOf(3, "B", false)),
-			[]string{"A", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
+			[]hash{"A", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
 		{"aborted with a broken pod: back at once", []slot{slotOf(0, "B", false), slotOf(1, "A", true)},
-			[]string{"A", "A"}, bounds{2, 0, 1}, false, "[{0 A false}]"},
-		{"paused: nothing changes, what is missing is made", serving(1, "A"), []string{"B", "B"}, bounds{2, 1, 1}, true, "[{1 B false}]"},
-		{"scaled down", serving(3, "A"), []string{"A"}, bounds{1, 1, 0}, false, "[{1  true} {2  true}]"},
-		{"one is leaving: its place is not free yet", []slot{{index: 0, template: "A", leaving: true}},
-			[]string{"A"}, bounds{1, 0, 1}, false, "[]"},
+			[]hash{"A", "A"}, bounds{2, 0, 1}, false, "[{0 A false}]"},
+		{"paused: nothing changes, what is missing is made", serving(1, "A"), []hash{"B", "B"}, bounds{2, 1, 1}, true, "[{1 B false}]"},
+		{"scaled down", serving(3, "A"), []hash{"A"}, bounds{1, 1, 0}, false, "[{1  true} {2  true}]"},
+		{"one is leaving: its place is not free yet", podsOf("A leaving"),
+			[]hash{"A"}, bounds{1, 0, 1}, false, "[]"},
 	} {
-		if got := fmt.Sprint(roll(tt.slots, tt.want, candidate{}, tt.b, tt.paused)); got != tt.moves {
+		if got := fmt.Sprint(roll(tt.slots, targets{Allowed: tt.want, Paused: tt.paused}, tt.b)); got != tt.moves {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.moves)
 		}
 	}
 }
 
-func slotOf(index int, template string, serving bool) slot {
-	return slot{index: index, template: template, serving: serving}
-}
-
 func TestNoPodChangesOnAccountOfAStandInWithItsOldTemplate(t *testing.T) {
-	slots := []slot{{index: 0, template: "old", serving: true}, {index: 1, template: "old", serving: true}}
-	got := roll(slots, []string{"new"}, candidate{}, bounds{replicas: 1, surge: 1}, false)
-	if !slices.Equal(got, []move{{slot: 1, remove: true}}) {
+	slots := podsOf("old, old")
+	got := roll(slots, targets{Allowed: []hash{"new"}}, bounds{replicas: 1, surge: 1})
+	if !slices.Equal(got, []edit{{slot: 1, remove: true}}) {
 		t.Errorf("the moves are %+v", got)
 	}
 }

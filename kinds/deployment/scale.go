@@ -8,7 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -18,13 +19,6 @@ const (
 	fieldCPU       = "spec.scale.cpu"
 	fieldRequests  = "spec.scale.requests"
 	fieldDownAfter = "spec.scale.downAfter"
-
-	groupScale       = "status.loops." + LoopDeployment + ".scale"
-	statusScaled     = groupScale + ".replicas"
-	statusScaledFrom = groupScale + ".from"
-	statusScaledAt   = groupScale + ".at"
-	statusScaledFor  = groupScale + ".figure"
-	statusSlotsUsed  = groupScale + ".slots"
 )
 
 // The codes of the findings that a deployment's executor observes.
@@ -45,17 +39,18 @@ type Scale struct {
 
 // ScaleOf returns the spec.scale in a deployment's fields, and whether it has one.
 func ScaleOf(f api.Fields) (Scale, bool) {
-	if !f.Has(fieldMax) {
+	s := fields.DeploymentSpecScale(f)
+	if !s.HasMax() {
 		return Scale{}, false
 	}
 	return Scale{
-		Min: max(f.Int(fieldMin), 1), Max: f.Int(fieldMax), Target: cmp.Or(f.CPU(fieldCPU), f.Int(fieldRequests)), ByCPU: f.Has(fieldCPU),
-		DownAfter: cmp.Or(f.Duration(fieldDownAfter), 5*time.Minute),
+		Min: max(s.Min(), 1), Max: s.Max(), Target: cmp.Or(s.CPU(), s.Requests()), ByCPU: s.HasCPU(),
+		DownAfter: cmp.Or(s.DownAfter(), 5*time.Minute),
 	}, true
 }
 
 // Scaled returns the number of pods that spec.scale has set, or 0 if there is none yet.
-func Scaled(o *lifecycle.Object) int64 { return o.Results[StepPods].Outputs.Int(statusScaled) }
+func Scaled(o *lifecycle.Object) int64 { return statusOf(o).Loops().Deployment().Scale().Replicas() }
 
 func checkScale(f api.Fields, add api.Report) {
 	if !slices.ContainsFunc([]string{fieldMin, fieldMax, fieldCPU, fieldRequests, fieldDownAfter}, f.Has) {
@@ -113,11 +108,10 @@ func checkScaleCPU(f api.Fields, add api.Report) {
 
 // scaled returns the number of pods of a deployment with spec.scale. One that has just got the field begins with the pods that it has.
 // displaced says that one of them has to move.
-func scaled(f, status api.Fields, children []lifecycle.ChildState, displaced bool) int64 {
-	s, _ := ScaleOf(f)
-	n := max(cmp.Or(status.Int(statusScaled), status.Int("status.replicas")), s.Min)
-	if status.Has(statusSlotsUsed) {
-		n = max(n, addedElsewhere(children, max(n, status.Int(statusSlotsUsed)), f.Int("spec.surge"), displaced))
+func scaled(s Scale, last status, pods []lifecycle.ChildState, surge int64, displaced bool) int64 {
+	n := max(cmp.Or(last.Scale.Replicas, int64(last.Replicas.Value)), s.Min)
+	if used := last.Scale.SlotsUsed; used.Present {
+		n = max(n, addedElsewhere(pods, max(n, int64(used.Value)), surge, displaced))
 	}
 	return min(n, s.Max)
 }
@@ -127,7 +121,7 @@ func scaled(f, status api.Fields, children []lifecycle.ChildState, displaced boo
 func addedElsewhere(children []lifecycle.ChildState, known, surge int64, displaced bool) (slots int64) {
 	var unknown int64
 	for _, c := range children {
-		if slot := c.Object.Fields.Int("spec.parent.slot"); slot >= known && !c.Object.Deleted {
+		if slot := parentOf(c.Object).Slot(); slot >= known && !c.Object.Deleted {
 			unknown, slots = unknown+1, max(slots, slot+1)
 		}
 	}
@@ -135,62 +129,54 @@ func addedElsewhere(children []lifecycle.ChildState, known, surge int64, displac
 		return slots
 	}
 
-	first := podset.Hash(children[0].Object.Fields)
-	if displaced || slices.ContainsFunc(children, func(c lifecycle.ChildState) bool { return podset.Hash(c.Object.Fields) != first }) {
+	first := hashOf(children[0].Object.Fields)
+	if displaced || slices.ContainsFunc(children, func(c lifecycle.ChildState) bool { return hashOf(c.Object.Fields) != first }) {
 		return 0 // a rollout or a move is in progress
 	}
 	return slots
 }
 
+// decideScale returns the number of pods that follows from the advice, or keeps the last one.
+func decideScale(s state, now time.Time) scaleStatus {
+	limits, ok := ScaleOf(api.Fields(s.Spec))
+	if !ok {
+		return scaleStatus{}
+	}
+
+	current, recorded := int64(s.replicas()), s.Last.Scale.Replicas
+	next := scaleStatus{Replicas: current, SlotsUsed: codec.Some(slotsUsed(s.Slots)), Last: s.Last.Scale.Last}
+	switch advised := min(max(s.Advice.Replicas, limits.Min), limits.Max); {
+	case s.Advice.Replicas > 0 && s.Advice.From == current && advised != current:
+		next.Replicas, next.Last = advised, scaleEvent{From: current, At: now, Figure: s.Advice.Figure}
+	case recorded >= limits.Min && recorded < current:
+		next.Last = scaleEvent{From: recorded, At: now, Figure: "machines that were cut off from this one have added pods"}
+	case recorded > 0 && recorded != current:
+		next.Last = scaleEvent{From: recorded, At: now, Figure: fmt.Sprintf("spec.scale allows %d to %d pods", limits.Min, limits.Max)}
+	}
+	return next
+}
+
 // slotsUsed returns the number of slots up to the last one that has a pod.
 func slotsUsed(slots []slot) (n int) {
-	for _, s := range slots {
-		if !s.leaving {
-			n = max(n, s.index+1)
+	for _, p := range slots {
+		if !p.leaving() {
+			n = max(n, p.Index+1)
 		}
 	}
 	return n
 }
 
-// writeScale adds the decision that follows from advice, or keeps the last one. The pods follow once it is in the log.
-func writeScale(out lifecycle.Outputs, in lifecycle.Inputs, advice Advice, slots int, now time.Time) {
-	s, ok := ScaleOf(in.Fields)
-	if !ok {
-		return
-	}
-
-	out[statusSlotsUsed] = api.Int(slots)
-	current, last := replicasOf(in.Fields), in.Previous.Int(statusScaled)
-	decide := func(from, to int64, figure string) {
-		out[statusScaledFrom], out[statusScaled] = api.Int(from), api.Int(to)
-		out[statusScaledAt], out[statusScaledFor] = api.Time(now), api.Str(figure)
-	}
-
-	switch to := min(max(advice.Replicas, s.Min), s.Max); {
-	case advice.Replicas > 0 && advice.From == current && to != current:
-		decide(current, to, advice.Figure)
-	case last >= s.Min && last < current:
-		decide(last, current, "machines that were cut off from this one have added pods")
-	case last > 0 && last != current:
-		decide(last, current, fmt.Sprintf("spec.scale allows %d to %d pods", s.Min, s.Max))
-	default:
-		out[statusScaled] = api.Int(current)
-		carry(out, in.Previous, statusScaledFrom, statusScaledAt, statusScaledFor)
-	}
-}
-
 // describeScale returns a clause with the last decision by spec.scale, if the deployment has the field.
 func describeScale(s *lifecycle.Scene, o *lifecycle.Object) []string {
 	scale, ok := ScaleOf(o.Fields)
-	status := o.Results[StepPods].Outputs
+	last := statusOf(o).Loops().Deployment().Scale()
 	switch {
 	case !ok:
 		return nil
-	case !status.Has(statusScaledAt):
+	case !last.HasAt():
 		return []string{fmt.Sprintf("scales between %d and %d pods", scale.Min, scale.Max)}
 	}
-	return []string{fmt.Sprintf("scaled from %d to %d %s ago: %s", status.Int(statusScaledFrom), status.Int(statusScaled),
-		s.Ago(status.Time(statusScaledAt)), status.String(statusScaledFor))}
+	return []string{fmt.Sprintf("scaled from %d to %d %s ago: %s", last.From(), last.Replicas(), s.Ago(last.At()), last.Figure())}
 }
 
 // describeMeasure returns a clause with the load that spec.scale follows, if the fields have that.
@@ -210,12 +196,12 @@ func describeMeasure(f api.Fields) []string {
 // beingScaled explains a recent decision while the deployment has not converged, and so has no description.
 func beingScaled(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	const recent = 10 * time.Minute
-	at := o.Results[StepPods].Outputs.Time(statusScaledAt)
+	at := statusOf(o).Loops().Deployment().Scale().At()
 	if at.IsZero() || s.Now.Sub(at) > recent || !o.Fields.Has(fieldMax) {
 		return nil
 	}
 	return []finding.Finding{{
-		Code: scaling, Severity: finding.Notice, Since: at, Sentence: fmt.Sprintf("%s was %s", o.Key, describeScale(s, o)[0]),
+		Code: justScaled, Severity: finding.Notice, Since: at, Sentence: fmt.Sprintf("%s was %s", o.Key, describeScale(s, o)[0]),
 		Remedy: finding.Run("If it should have another number of pods, change spec.scale with %s.", "peer edit "+o.Key.String()),
 	}}
 }

@@ -2,111 +2,115 @@ package deployment
 
 import "slices"
 
-// departure is the part of a slot's state that concerns planned moves. It is zero while no pod of the deployment is displaced.
-type departure struct {
-	// displacement is "" unless the pod should leave its machine, from.
-	displacement, from string
-	// turn is the displacement for which the pod may move. It lasts until the pod serves again, or has stalled.
-	turn string
-	// fallback is the template that a displaced pod's containers still run, if it can't start its own. It moves with that one.
-	fallback string
+// This file decides which displaced pods may leave their machines. A pod moves by itself once its turn is in the status.
 
-	inService bool // a displaced pod has ready containers, even if it does not count as serving
-	blocked   bool // no machine takes the pod, or its volumes
-	declined  bool // it stays, although it has had its turn
-	stalled   bool // it does not serve, and is not about to: it fails, is stopped, or is on a silent machine
-	young     bool // see young
-}
-
-// waiting reports whether the pod needs a turn.
-func (s slot) waiting() bool { return s.displacement != "" && s.turn == "" }
+// awaitsTurn reports whether the pod is displaced, and may not move yet.
+func (p slot) awaitsTurn() bool { return p.Displacement != "" && p.Turn == "" }
 
 // moving reports whether the pod may stop at any moment, or has yet to serve on its new machine.
-func (s slot) moving() bool { return s.turn != "" && !s.declined && !s.blocked }
+func (p slot) moving() bool { return p.Turn != "" && !p.Declined && !p.Unplaceable }
 
-// unsettled reports whether a displaced pod is between two templates. It gets no turn until it is clear which one works.
-func (s slot) unsettled() bool { return s.fallback != "" || (s.inService && !s.serving && !s.stalled) }
+// lacksRoom reports whether the pod has its turn, and no place to go to.
+func (p slot) lacksRoom() bool { return p.Turn != "" && p.Unplaceable }
 
-// cramped reports whether the pod has its turn, and no place to go to.
-func (s slot) cramped() bool { return s.turn != "" && s.blocked }
-
-// editWaits reports whether a cramped pod still runs its earlier template, since it gets the new one only on its next machine.
-func (s slot) editWaits() bool { return s.cramped() && s.inService && !s.serving }
+// betweenTemplates reports whether it is unclear which template of a displaced pod works. It gets no turn until that is settled.
+func (p slot) betweenTemplates() bool {
+	return p.Fallback != "" || (p.InService && !p.serving() && !p.Stalled)
+}
 
 // maxTurns bounds the pods that move at once, since the status lists them.
 const maxTurns = 64
 
-// endTurns ends the turns of the pods that have moved, or no longer have to.
-func endTurns(slots []slot) {
-	for i, s := range slots {
-		arriving := s.displacement == "" && !s.stalled && (!s.serving || s.young)
-		if s.leaving || (s.turn != s.displacement && !arriving) {
-			slots[i].turn = ""
+// turns says which pods may move.
+type turns struct {
+	// Slots are the pods with their new turns. Unrecorded is true if one of these is not in the status yet.
+	Slots      []slot
+	Unrecorded bool
+	// Stuck is true if displaced pods wait, and no pod is on its way that could take their place.
+	Stuck bool
+	// StillWaiting is true if displaced pods waited, and none of them got its turn.
+	StillWaiting bool
+}
+
+// giveTurns ends the turns that are over, and lets as many displaced pods move as the bounds allow. If the others are stuck, one of
+// them moves all the same once that is overdue, or if its stand-in has no room.
+func giveTurns(before []slot, b bounds, overdue bool) turns {
+	slots := slices.Clone(before)
+	for i, p := range slots {
+		if isTurnOver(p) {
+			slots[i].Turn = ""
 		}
+	}
+	waited := count(slots, slot.awaitsTurn)
+
+	hasTurn := func(p slot) bool { return p.Turn != "" }
+	for i, p := range slots {
+		if p.awaitsTurn() && !p.betweenTemplates() && count(slots, hasTurn) < maxTurns && (!p.InService || canSpare(slots, p, b)) {
+			slots[i].Turn = p.Displacement
+		}
+	}
+
+	i, stuck := firstStuck(slots)
+	if stuck && (overdue || standInLacksRoom(slots, slots[i], b)) {
+		slots[i].Turn, stuck = slots[i].Displacement, false
+	}
+
+	isRecorded := func(now, before slot) bool { return now.Turn == "" || now.Turn == before.Turn }
+	return turns{
+		Slots: slots, Unrecorded: !slices.EqualFunc(slots, before, isRecorded),
+		Stuck: stuck, StillWaiting: waited > 0 && waited == count(slots, slot.awaitsTurn),
 	}
 }
 
-// giveTurns lets as many displaced pods move as the bounds allow. It reports whether the others are stuck: no pod is on its way that
-// could take a place. One of them then moves all the same, if an additional pod has no room, or if that state is overdue.
-func giveTurns(slots []slot, b bounds, overdue bool) (stuck bool) {
-	hasTurn := func(s slot) bool { return s.turn != "" }
-	for i, s := range slots {
-		if s.waiting() && !s.unsettled() && count(slots, hasTurn) < maxTurns && (!s.inService || canSpare(slots, s, b)) {
-			slots[i].turn = s.displacement
-		}
-	}
-
-	next := slices.IndexFunc(slots, func(s slot) bool {
-		return s.waiting() && !slices.ContainsFunc(slots, func(other slot) bool { return other.cramped() && other.from == s.from })
-	})
-	progressing := func(s slot) bool { return s.moving() || s.young || s.unsettled() || (!s.serving && !s.stalled) }
-	if next < 0 || slices.ContainsFunc(slots, progressing) {
-		return false
-	}
-
-	noRoom := slices.ContainsFunc(slots, func(s slot) bool {
-		return s.index >= b.replicas && s.blocked && s.stalled && s.template == slots[next].template
-	})
-	if !noRoom && !overdue {
-		return true
-	}
-	slots[next].turn = slots[next].displacement
-	return false
+// isTurnOver reports whether a pod has moved, or no longer has to.
+func isTurnOver(p slot) bool {
+	isArriving := p.Displacement == "" && !p.Stalled && (!p.serving() || p.warmingUp())
+	return p.leaving() || (p.Turn != p.Displacement && !isArriving)
 }
 
-// canSpare reports whether enough pods serve without one. Where there may be an additional pod, that takes all replicas. Those that
+// canSpare reports whether enough pods serve without one. If there may be a surge pod, that takes all replicas. Those that
 // fail with another revision are the concern of their rollout.
 func canSpare(slots []slot, pod slot, b bounds) bool {
-	others := count(slots, func(s slot) bool {
-		return s.index != pod.index && s.serving && !s.young && !s.moving() && !s.cramped()
+	others := count(slots, func(p slot) bool {
+		return p.Index != pod.Index && p.serving() && !p.warmingUp() && !p.moving() && !p.lacksRoom()
 	})
 	if b.surge == 0 {
 		return others >= b.replicas-b.unavailable
 	}
 
-	failing := count(slots, func(s slot) bool { return s.index < b.replicas && s.stalled && s.template != pod.template })
+	failing := count(slots, func(p slot) bool { return p.Index < b.replicas && p.Stalled && p.Template != pod.Template })
 	return others >= max(b.replicas-failing, 1)
 }
 
-// standIns returns the templates of the additional pods that the waiting ones need. There are none while a pod lacks the room
+// firstStuck finds the first pod that waits for its turn, if no pod is on its way that could take its place. It skips the pods of a
+// machine from which one has already found no room.
+func firstStuck(slots []slot) (i int, stuck bool) {
+	i = slices.IndexFunc(slots, func(p slot) bool {
+		return p.awaitsTurn() && !slices.ContainsFunc(slots, func(other slot) bool { return other.lacksRoom() && other.From == p.From })
+	})
+	progresses := func(p slot) bool {
+		return p.moving() || p.warmingUp() || p.betweenTemplates() || (!p.serving() && !p.Stalled)
+	}
+	return i, i >= 0 && !slices.ContainsFunc(slots, progresses)
+}
+
+// standInLacksRoom reports whether no machine takes the surge pod that should stand in for a pod.
+func standInLacksRoom(slots []slot, pod slot, b bounds) bool {
+	return slices.ContainsFunc(slots, func(p slot) bool {
+		return p.Index >= b.replicas && p.Unplaceable && p.Stalled && p.Template == pod.Template
+	})
+}
+
+// standIns returns the templates of the surge pods that the waiting ones need. There are none while a pod lacks the room
 // that they would take.
-func standIns(slots []slot, b bounds) (templates []string) {
-	if slices.ContainsFunc(slots, slot.cramped) {
+func standIns(slots []slot, b bounds) (templates []hash) {
+	if slices.ContainsFunc(slots, slot.lacksRoom) {
 		return nil
 	}
-	for _, s := range slots {
-		if s.waiting() && s.fallback == "" && s.index < b.replicas {
-			templates = append(templates, s.template)
+	for _, p := range slots {
+		if p.awaitsTurn() && p.Fallback == "" && p.Index < b.replicas {
+			templates = append(templates, p.Template)
 		}
 	}
 	return templates
-}
-
-func count(slots []slot, matches func(slot) bool) (n int) {
-	for _, s := range slots {
-		if matches(s) {
-			n++
-		}
-	}
-	return n
 }

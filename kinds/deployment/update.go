@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/lifecycle"
 )
@@ -63,13 +64,6 @@ var updateCodes = []finding.Doc{
 		"or is not steady after ten. No update that concerns the same volumes begins."},
 }
 
-// templateOf returns the spec of the pods of a revision with these fields.
-func templateOf(f api.Fields) api.Fields {
-	spec := own.Spec(f)
-	update.Resolve(spec)
-	return spec
-}
-
 func checkUpdate(f api.Fields, add api.Report) {
 	for _, container := range f.Keys(update.Images) {
 		if path := api.Child(update.Images, container); !strings.Contains(f.String(path), "@sha") {
@@ -90,7 +84,8 @@ func checkUpdate(f api.Fields, add api.Report) {
 // followsNothing warns if spec.update has no effect.
 func followsNothing(r lifecycle.Edited) []string {
 	hasTag := func(container string) bool { return update.Tag(r.After, container) != "" }
-	if r.Key.Kind != table.Name || !r.Given.Has(update.FieldSchedule) || slices.ContainsFunc(r.After.Keys("spec.containers"), hasTag) {
+	containers := fields.PodSpec(r.After).Containers().Keys()
+	if r.Key.Kind != table.Name || !r.Given.Has(update.FieldSchedule) || slices.ContainsFunc(containers, hasTag) {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s: spec.update has no effect, since each image has a digest or begins with localhost/", r.Key)}

@@ -3,6 +3,7 @@ package engine
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/deployment"
 )
 
@@ -25,6 +26,8 @@ func advise(p *propagator, e *evaluator, a Advised) {
 	put(&e.advice, a.ID, a.Advice)
 	p.decideAgain(t, deployment.StepPods)
 }
+
+var _ stepview.Advisor[deployment.Advice] = (*view)(nil)
 
 // Advice returns the last advice for an object.
 func (v *view) Advice(id string) deployment.Advice { return v.e.advice[id] }

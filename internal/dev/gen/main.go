@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,17 +17,42 @@ const protoDir = "api/v1"
 
 func main() {
 	root := flag.String("root", ".", "the module's root `directory`")
-	onlyRules := flag.Bool("rules", false, "only list the rules of diagnosis")
+	onlyGo := flag.Bool("go", false, "only generate the Go code that needs no other compiler")
 	flag.Parse()
 
-	err := writeRules(*root)
-	if !*onlyRules {
+	err := writeGo(*root)
+	if !*onlyGo {
 		err = errors.Join(err, compileAll(*root))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gen:", err)
 		os.Exit(1)
 	}
+}
+
+// listGo returns the files that are generated from Go source, by path.
+func listGo(root string) (map[string][]byte, error) {
+	files, err := listRules(root)
+	if err != nil {
+		return nil, err
+	}
+	accessors, err := listAccessors(root)
+	maps.Copy(files, accessors)
+	return files, err
+}
+
+// writeGo writes the files that [listGo] returns.
+func writeGo(root string) error {
+	files, err := listGo(root)
+	if err != nil {
+		return err
+	}
+	for file, text := range files {
+		if err := os.WriteFile(file, text, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // compileAll compiles the wire API and the programs in C.

@@ -8,7 +8,6 @@ import (
 	"go/token"
 	"go/types"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -25,20 +24,6 @@ const (
 type rule struct {
 	name, facts string
 	fields      map[string]ast.Expr
-}
-
-// writeRules writes the files that [listRules] returns.
-func writeRules(root string) error {
-	files, err := listRules(root)
-	if err != nil {
-		return err
-	}
-	for file, text := range files {
-		if err := os.WriteFile(file, text, 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // listRules returns generated files by path: the sets of each folder of rules, and the documentation of their codes.

@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-func TestTheListsOfRulesAreCurrent(t *testing.T) {
-	files, err := listRules("../../..")
+func TestTheListsOfRulesAndTheAccessorsAreCurrent(t *testing.T) {
+	files, err := listGo("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for file, want := range files {
 		if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is out of date (%v); run go run ./internal/dev/gen -rules", file, err)
+			t.Errorf("%s is out of date (%v); run go run ./internal/dev/gen -go", file, err)
 		}
 	}
 }

@@ -28,6 +28,12 @@ type Levels interface {
 	UpToDate() bool
 }
 
+// Advisor is the part of a view that has conclusions from measurements. A view without it gives no advice.
+type Advisor[T any] interface {
+	// Advice returns the last advice for the object with an identity.
+	Advice(id string) T
+}
+
 // UpToDate calls [Levels]. Without that it returns false, and the caller reads the machines.
 func UpToDate(v lifecycle.View) bool {
 	levels, ok := v.(Levels)

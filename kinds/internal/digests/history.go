@@ -3,9 +3,9 @@ package digests
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/codec"
 )
 
 // Source is the part of a container's spec that selects its image.
@@ -38,15 +38,27 @@ const maxRevisions = 10
 // Path returns the path below which a loop keeps its history.
 func Path(loop string) string { return api.LoopStatus(loop) + ".digests" }
 
+// Stored is a history in a status, below [Path]: the image, the refresh and the digest, by container and revision.
+type Stored map[string]map[int64][]string
+
 // Read returns the history that a loop has written to a status.
 func Read(status api.Fields, loop string) *History {
-	h := &History{path: Path(loop)}
-	for _, container := range status.Keys(h.path) {
-		at := api.Child(h.path, container)
-		for _, key := range status.Keys(at) {
-			revision, err := strconv.ParseInt(key, 10, 64)
-			values := status.Strings(api.Child(at, key))
-			if err == nil && len(values) == 3 {
+	h := Load(codec.Decode[subtree](status.Sub(Path(loop))).Stored)
+	h.path = Path(loop)
+	return h
+}
+
+// subtree is a stored history by itself.
+type subtree struct {
+	Stored Stored `path:"*"`
+}
+
+// Load returns a stored history.
+func Load(stored Stored) *History {
+	h := &History{}
+	for container, revisions := range stored { // sorted below
+		for revision, values := range revisions {
+			if len(values) == 3 {
 				h.entries = append(h.entries, entry{container, revision, Source{values[0], values[1]}, values[2]})
 			}
 		}
@@ -113,24 +125,33 @@ func (h *History) RecordRemovals(revision int64, containers []string) {
 	h.sort()
 }
 
-// Forget removes the entries of a revision.
-func (h *History) Forget(revision int64) {
-	h.entries = slices.DeleteFunc(h.entries, func(e entry) bool { return e.revision == revision })
+// Without returns a copy that lacks the entries of a revision.
+func (h *History) Without(revision int64) *History {
+	return &History{entries: slices.DeleteFunc(slices.Clone(h.entries), func(e entry) bool { return e.revision == revision })}
 }
 
-// Write adds the history to a step's outputs. It drops old entries, but not the last one of a container in the spec.
-func (h *History) Write(out, spec api.Fields) {
-	revisions, written := map[int64]bool{}, map[string]bool{}
+// Store returns the history for a status. It drops old entries, but not the last one of a container in the spec.
+func (h *History) Store(spec api.Fields) Stored {
+	stored, revisions := Stored{}, map[int64]bool{}
 	for _, e := range h.entries {
 		revisions[e.revision] = true
-		current := !written[e.container] && SourceOf(spec, e.container).Image != ""
+		current := stored[e.container] == nil && SourceOf(spec, e.container).Image != ""
 		if len(revisions) > maxRevisions && !current {
 			continue
 		}
 
-		written[e.container] = true
-		path := api.Child(api.Child(h.path, e.container), strconv.FormatInt(e.revision, 10))
-		out[path] = api.List(e.source.Image, e.source.Refresh, e.digest)
+		if stored[e.container] == nil {
+			stored[e.container] = map[int64][]string{}
+		}
+		stored[e.container][e.revision] = []string{e.source.Image, e.source.Refresh, e.digest}
+	}
+	return stored
+}
+
+// Write adds a history that [Read] has returned to a step's outputs.
+func (h *History) Write(out, spec api.Fields) {
+	for path, value := range codec.Encode(subtree{h.Store(spec)}) { // the order has no effect
+		out[h.path+"."+path] = value
 	}
 }
 

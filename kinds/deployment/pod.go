@@ -1,0 +1,76 @@
+package deployment
+
+import (
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file reads the objects of pods, for the derived fields, the lookups and the findings.
+
+// Fields that the engine adds to the spec of a pod.
+const (
+	fieldPodSlot     = "spec.parent.slot"
+	fieldPodRevision = "spec.parent.revision"
+)
+
+func parentOf(p *lifecycle.Object) fields.PodSpecParent { return fields.PodSpecParent(p.Fields) }
+
+// machineOf returns the machine that a pod is placed on, or "".
+func machineOf(p *lifecycle.Object) string {
+	return fields.PodStatus(p.Results["schedule"].Outputs).Machine()
+}
+
+func containersOf(p *lifecycle.Object) fields.Map[fields.PodStatusContainer] {
+	return fields.PodStatus(p.Results["container"].Outputs).Containers()
+}
+
+func isOnSilentMachine(p *lifecycle.Object, c lifecycle.Cluster) bool {
+	machine := machineOf(p)
+	return machine != "" && !c.Member(machine).Alive
+}
+
+// isAbsent reports whether a pod would not start with any template: it is stopped, or its machine is silent.
+func isAbsent(p *lifecycle.Object, c lifecycle.Cluster) bool {
+	return fields.PodLifecycle(p.Fields).Target() == api.TargetStopped || pod.Parked(p) || isOnSilentMachine(p, c)
+}
+
+const (
+	// minUptime is how long a container without probes has to run before the rollout goes on. It is ready from its start.
+	minUptime = time.Second
+	// minUptimeAgain replaces minUptime for a container that has failed before.
+	minUptimeAgain = 10 * time.Second
+)
+
+// warmUpEnd returns when the next container without probes will have run for long enough, or the zero time if all have.
+func warmUpEnd(p *lifecycle.Object, now time.Time) (end time.Time) {
+	for name, container := range containersOf(p).All() {
+		started, uptime := container.Started(), minUptime
+		if container.Restarts() > 0 {
+			uptime = minUptimeAgain
+		}
+		if now.Sub(started).Abs() >= uptime || slices.ContainsFunc(pod.Probes(p.Fields, name), gatesReadiness) {
+			continue
+		}
+		if at := started.Add(uptime); end.IsZero() || at.Before(end) {
+			end = at
+		}
+	}
+	return end
+}
+
+// awaitWarmUp reports whether a container without probes has just started. The deployment is evaluated again when that ends.
+func awaitWarmUp(p *lifecycle.Object, c lifecycle.Cluster) bool {
+	end := warmUpEnd(p, c.Now())
+	if !end.IsZero() {
+		c.WakeAt(end)
+	}
+	return !end.IsZero()
+}
+
+// gatesReadiness reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
+func gatesReadiness(p pod.Probe) bool { return p.Name != "liveness" && p.Image == "" }
