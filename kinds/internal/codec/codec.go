@@ -2,6 +2,7 @@ package codec
 
 import (
 	"reflect"
+	"slices"
 	"sync"
 
 	"starling.dev/starling/api"
@@ -28,7 +29,14 @@ func Encode[T any](value T) api.Fields {
 }
 
 // Paths returns the path of each field of a struct, for a step's Reads or Outputs.
-func Paths[T any]() []string { return recordOf[T]().paths() }
+//
+// A step that reads only parts of a [View] names their patterns, which replace the view's root. The view's other fields read as absent.
+func Paths[T any](parts ...string) []string {
+	hasParts := func(root string) bool {
+		return slices.ContainsFunc(parts, func(part string) bool { return api.Below(part, root) })
+	}
+	return append(slices.DeleteFunc(recordOf[T]().paths(), hasParts), parts...)
+}
 
 // View is a typed accessor over flat fields, from package fields. Its methods read nothing outside of its root.
 type View interface{ Root() string }

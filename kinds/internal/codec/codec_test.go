@@ -110,6 +110,18 @@ func TestPathsCoverAllThatIsWritten(t *testing.T) {
 	}
 }
 
+func TestPartsReplaceTheRootOfAView(t *testing.T) {
+	type reads struct {
+		Spec    specView
+		Machine string `path:"status.machine"`
+	}
+
+	got := Paths[reads]("spec.network", "spec.containers.*.ports")
+	if want := []string{"status.machine", "spec.network", "spec.containers.*.ports"}; !slices.Equal(got, want) {
+		t.Errorf("the paths are %q, want %q", got, want)
+	}
+}
+
 func TestAnyKeyAndTextSurvives(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		images := rapid.MapOfN(rapid.OneOf(rapid.String(), rapid.StringMatching(`[a.*"\\]*`)), rapid.String(), 1, 4).Draw(t, "images")
@@ -156,7 +168,7 @@ func TestAMistakeInADeclarationPanics(t *testing.T) {
 	}
 	_ = unexported{ready: true}
 
-	for name, paths := range map[string]func() []string{
+	for name, paths := range map[string]func(...string) []string{
 		"untagged": Paths[untagged], "unexported": Paths[unexported], "float": Paths[float], "wildcard": Paths[wildcard],
 	} {
 		t.Run(name, func(t *testing.T) {
