@@ -1,7 +1,8 @@
 // Package job defines the kind Job: pods that run to their end, once or on a schedule.
 //
-// A run consists of one pod for each completion and attempt. The pod's name says which, so two executors create the
-// same pods. Before a machine starts one, it gets the pod's ticket from the voters, who give it out only once.
+// A run consists of one pod for each completion and attempt. The pod's ticket says which, and is part of its name, so two executors
+// create the same pods. Before a machine starts one, it gets the ticket from the voters, who give it out only once.
 //
-// Start with [Kind].
+// Start with decide, in decide.go, which lists the stages of a decision. state.go has what it knows and records, and kind.go connects
+// it with the engine. job.go is the table of fields, and explain.go begins the findings.
 package job

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -44,8 +45,8 @@ func explainer() lifecycle.Explainer {
 
 // describe implements [lifecycle.Explainer.Describe].
 func describe(s *lifecycle.Scene, of lifecycle.Subject) (clauses []string) {
-	f, status := of.Object.Fields, of.Object.Results["runs"].Outputs
-	runs := slices.DeleteFunc(runsIn(status), func(r *run) bool { return r.started.IsZero() })
+	spec, status := specOf(of.Object), statusOf(of.Object)
+	runs := slices.DeleteFunc(runsIn(status), func(r run) bool { return r.started.IsZero() })
 	if len(runs) == 0 {
 		clauses = append(clauses, "it has not run yet")
 	} else {
@@ -53,19 +54,19 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) (clauses []string) {
 		clauses = append(clauses, fmt.Sprintf("its last run began %s ago (%s)", s.Ago(last.started), last.state))
 	}
 
-	if n := f.Int("spec.completions"); n > 1 {
+	if n := spec.Completions(); n > 1 {
 		clauses = append(clauses, fmt.Sprintf("each run has %d pods, %d at a time, which do the same work unless the program reads %s",
-			n, min(n, max(f.Int("spec.parallel"), 1)), indexVariable))
+			n, min(n, max(spec.Parallel(), 1)), indexVariable))
 	}
 
-	switch next := status.Time("status.next"); {
-	case f.Bool("spec.manual"):
+	switch next := status.Next(); {
+	case spec.Manual():
 		return append(clauses, "it runs only when a person starts it")
-	case !f.Has("spec.schedule"):
+	case !spec.HasSchedule():
 		return append(clauses, "it has no schedule, so it runs again only when its spec changes or a person starts it")
 	case !next.IsZero():
 		return append(clauses, fmt.Sprintf("its schedule %q is in the time zone %s, so the next run is on %s, %s",
-			f.String("spec.schedule"), f.String("spec.timeZone"), next.UTC().Weekday(), stamp(next)))
+			spec.Schedule(), spec.TimeZone(), next.UTC().Weekday(), stamp(next)))
 	}
 	return clauses
 }
@@ -85,17 +86,17 @@ func phase(of lifecycle.Subject) string {
 
 // hasNoRunLeft reports whether a job has succeeded, and has no schedule, edit or request for another run.
 func hasNoRunLeft(o *lifecycle.Object) bool {
-	if !Completed(o) || o.Deleted || o.Fields.Has("spec.schedule") {
+	if !Completed(o) || o.Deleted || specOf(o).HasSchedule() {
 		return false
 	}
-	seen := o.Status().Sub("status.seen")
-	return seen.Int("revision") >= int64(o.Revisions.Newest) && seen.Int("run") >= o.Fields.Int(FieldRun)
+	seen := statusOf(o).Seen()
+	return seen.Revision() >= int64(o.Revisions.Newest) && seen.Run() >= fields.JobLifecycle(o.Fields).Run()
 }
 
 func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o, key := of.Object, of.Object.Key.String()
 	if step.Code == api.JobFailed {
-		f.Since = failedAt(o.Results["runs"].Outputs)
+		f.Since = failedAt(statusOf(o))
 		if failed := latestFailures(o); len(failed) > 0 {
 			f.Remedy, f.Intended = afterFailure(s, o, failed[0]), failed[0].isCanceled()
 			f.Remedy.Text += " Then `peer job run " + key + "` starts it again."
@@ -103,15 +104,15 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		return f
 	}
 
-	runs := runsIn(o.Results["runs"].Outputs)
-	i := slices.IndexFunc(runs, func(r *run) bool { return r.state == Running })
+	runs := runsIn(statusOf(o))
+	i := slices.IndexFunc(runs, func(r run) bool { return r.state == Running })
 	if step.State != lifecycle.StateRunning || i < 0 {
 		return f
 	}
 
 	limit := "and has no deadline"
-	if o.Fields.Has("spec.deadline") {
-		limit = "and fails after " + o.Fields.String("spec.deadline")
+	if specOf(o).HasDeadline() {
+		limit = "and fails after " + api.FormatDuration(specOf(o).Deadline())
 	}
 	f.Sentence = fmt.Sprintf("%s: %s: %s; its run %s has lasted %s, %s",
 		key, step.Step, step.Message, runs[i].name, s.Ago(runs[i].started), limit)

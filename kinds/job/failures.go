@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
@@ -15,8 +16,8 @@ import (
 // This file watches the promise that runs succeed. It is broken from a failed run until the next successful one.
 
 // latestFailures returns the runs that have failed since the last success, the newest first. They include the canceled ones.
-func latestFailures(o *lifecycle.Object) (failed []*run) {
-	for _, r := range slices.Backward(runsIn(o.Results["runs"].Outputs)) {
+func latestFailures(o *lifecycle.Object) (failed []run) {
+	for _, r := range slices.Backward(runsIn(statusOf(o))) {
 		if r.state == Succeeded {
 			break
 		}
@@ -28,18 +29,18 @@ func latestFailures(o *lifecycle.Object) (failed []*run) {
 }
 
 // isCanceled reports whether a person has ended a failed run. One that was still queued has no message.
-func (r *run) isCanceled() bool { return r.message == canceled || r.started.IsZero() }
+func (r run) isCanceled() bool { return r.message == canceled || r.started.IsZero() }
 
 // owns reports whether a pod of the job belongs to the run.
-func (r *run) owns(p *lifecycle.Object) bool {
-	return strings.HasPrefix(p.Fields.String(pod.FieldTicket), r.name+"-")
+func (r run) owns(p *lifecycle.Object) bool {
+	return runOf(ticketOf(p)) == r.name
 }
 
 // failedBefore reports the failure of a job's run while the next one lasts, or after that was canceled. Otherwise the step reports it.
 func failedBefore(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	all := latestFailures(o)
-	failed := slices.DeleteFunc(slices.Clone(all), (*run).isCanceled)
-	if len(failed) == 0 || (len(Open(o.Results["runs"].Outputs)) == 0 && !all[0].isCanceled()) {
+	failed := slices.DeleteFunc(slices.Clone(all), run.isCanceled)
+	if len(failed) == 0 || (len(Open(o.Results[stepRuns].Outputs)) == 0 && !all[0].isCanceled()) {
 		return nil
 	}
 
@@ -57,7 +58,7 @@ func failedBefore(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 }
 
 // afterFailure returns the remedy for a failed run.
-func afterFailure(s *lifecycle.Scene, o *lifecycle.Object, r *run) finding.Remedy {
+func afterFailure(s *lifecycle.Scene, o *lifecycle.Object, r run) finding.Remedy {
 	for _, child := range s.Cluster.Children(o, loop) {
 		status := child.Object.Status()
 		_, exit := pod.FailedExit(status)
@@ -72,16 +73,16 @@ func afterFailure(s *lifecycle.Scene, o *lifecycle.Object, r *run) finding.Remed
 	}
 
 	text := "Fix the cause; %s shows the output."
-	if r.exit == 0 && o.Fields.Has("spec.deadline") {
+	if r.exit == 0 && specOf(o).HasDeadline() {
 		text = "If it only needs more time, raise spec.deadline; %s shows the output."
 	}
 	return finding.Run(text, "peer logs "+o.Key.String())
 }
 
 // failedAt returns when a job's last run failed. If an earlier release has judged that run, only its start is known.
-func failedAt(status api.Fields) time.Time {
-	started, _ := Latest(status)
-	if at := status.Time(fieldFailed); at.After(started) {
+func failedAt(status fields.JobStatus) time.Time {
+	started, _ := Latest(api.Fields(status))
+	if at := status.Loops().Job().Failed(); at.After(started) {
 		return at
 	}
 	return started

@@ -5,12 +5,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/schedule"
-	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/lifecycle"
 )
 
 const loop = "job"
@@ -33,61 +30,14 @@ const (
 	Replaced  = "replaced"
 )
 
-// Kind returns the kind Job.
-func Kind() lifecycle.Kind {
-	return lifecycle.Kind{
-		Table:   table,
-		Targets: []lifecycle.Target{{Name: api.TargetReady, Goal: true, Requires: []string{"runs"}, Doc: "No run is in progress, and the last one has not failed."}},
-		Loops: []lifecycle.Loop{{Name: loop, Steps: []lifecycle.Step{{
-			Name:  "runs",
-			Reads: []string{"spec", FieldRun, FieldCancel, "revision", "pins", "children", "alarm", "isolated", volume.DerivedRestore},
-			Outputs: []string{
-				"status.runs", "status.last", "status.next", "status.skipped", "status.seen", "status.wake", fieldFailed, fieldHalted.Path,
-			},
-			Timeout:  7 * 24 * time.Hour,
-			Children: "Pod",
-			Manage:   manage,
-		}}}},
-		Exclusive: pod.Published, Sharing: pod.Sharing,
-		Explainer: explainer(),
-
-		Derive:  derive,
-		Works:   succeeded,
-		Needs:   pod.Volumes,
-		Rollout: &lifecycle.Rollout{Covers: own.Covers},
-		Sources: pod.Sources,
-		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
-			if len(pod.Effects(f, source, changed)) == 0 {
-				return nil
-			}
-			return []string{"its next run gets the new values"}
-		},
-	}
-}
-
-// Done reports whether a job has no run that is due or in progress, and the last one has not failed.
-func Done(o *lifecycle.Object) bool {
-	r := o.Results["runs"]
-	return r.Phase == lifecycle.PhaseDone && r.Outputs.Int("status.seen.revision") >= int64(o.Revisions.Newest)
-}
-
-// Completed reports whether the last run of a job has succeeded.
-func Completed(o *lifecycle.Object) bool {
-	return o.Results["runs"].Outputs.String("status.last") == Succeeded
-}
-
-// succeeded implements [lifecycle.Kind.Works]. A manual or scheduled job converges before its first run.
-func succeeded(o *lifecycle.Object, converged bool) bool {
-	return converged && o.Results["runs"].Outputs.Has("status.last")
-}
-
 // unused are the fields of pods that a job does not have.
 var unused = []string{"spec.restart", "spec.maxRestarts", "spec.volumes", "spec.onLoss", "spec.bindsTo", pod.FieldSleep}
 
 var table = api.Table{
 	Name: "Job", Plural: "jobs", Namespaced: true, RunsToEnd: true, Aliases: []string{"cronjob", "cj"},
 	Doc: "A Job runs pods to their end. Without a schedule, it runs when it is created, and when the spec of its pods changes. " +
-		"Each attempt starts at most once, so it needs a majority of the voters. The pods of the last three runs are kept, with their logs.",
+		"The voters let each attempt start once, so it needs a majority of them. It can start twice only if the set of voters changes " +
+		"before any reachable machine has heard of the first start. The pods of the last three runs are kept, with their logs.",
 	Fields: slices.Concat([]api.Field(own), podset.Fields(unused...), statusFields),
 	Groups: append(podset.Groups(unused...), []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write: the spec of a pod, and when and how often it runs."},
@@ -159,49 +109,4 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	add.DurationRange(f, "spec.deadline", time.Second, 7*24*time.Hour)
 	schedule.Check(f, "spec", add)
 	pod.CheckSpec(podSpec(f), add)
-}
-
-func podSpec(f api.Fields) api.Fields {
-	spec := own.Spec(f)
-	spec["spec.restart"] = api.Str(host.RestartNever)
-	return spec
-}
-
-// derive adds the state of each pod, below "children." and its ticket.
-func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	f := api.Fields{"revision": api.Int(int64(o.Revisions.Newest))}
-	if pins := pod.Pins(o.Key.Namespace, o.Fields, c); pins != "" {
-		f["pins"] = pins
-	}
-	volume.DeriveRestore(o, c, f)
-	for _, child := range c.Children(o, loop) {
-		at, r := api.Child("children", child.Object.Fields.String(pod.FieldTicket)), child.Object.Results["container"]
-		f[at+".state"] = api.Str(podActive)
-		switch {
-		case child.Object.Deleted:
-			f[at+".state"] = api.Str(podLeaving)
-			stopped := r.Executor == "" || r.Phase == lifecycle.PhaseUndone
-			if stopped || (!c.Member(r.Executor).Alive && !f.Has(volume.DerivedRestore)) {
-				f[at+".state"] = api.Str(podGone)
-			}
-		case pod.Finished(child.Object, c):
-			_, code := pod.FailedExit(r.Outputs)
-			f[at+".state"], f[at+".exit"], f[at+".time"] = api.Str(podEnded), api.Int(code), api.Time(r.Finished)
-		case isStuck(child):
-			f[at+".state"] = api.Str(podStuck)
-		}
-	}
-	podset.Alarm(c, o, "status.wake", f)
-	if next := o.Results["runs"].Outputs.Time("status.next"); misdated(schedule.Of(o.Fields, "spec"), next, c.Now()) {
-		f["alarm"] = api.Time(next)
-	}
-	if podset.Isolated(c) { // pods from here would compete with those of the others
-		f["isolated"] = "true"
-	}
-	return f
-}
-
-// misdated reports whether the next time comes from a clock that was far ahead.
-func misdated(s schedule.Schedule, next, now time.Time) bool {
-	return next.After(s.Next(now.Add(time.Hour)))
 }

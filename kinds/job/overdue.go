@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -24,15 +23,15 @@ const (
 // unkeptSchedule reports a job that has not run at its last scheduled time. That is a notice if the spec asks for it.
 func unkeptSchedule(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o := of.Object
-	if !o.Fields.Has("spec.schedule") || o.Deleted {
+	if !specOf(o).HasSchedule() || o.Deleted {
 		return nil
 	}
 
-	status, hanging := o.Results["runs"].Outputs, hangingRun(s, o)
-	next, skipped := status.Time("status.next"), status.Time("status.skipped")
+	status, hanging := statusOf(o), hangingRun(s, o)
+	next, skipped := status.Next(), status.Skipped()
 	f := finding.Finding{Severity: finding.Warning, Effect: fmt.Sprintf("%s misses its schedule", o.Key)}
 	switch {
-	case o.Fields.Bool("spec.manual"):
+	case specOf(o).Manual():
 		f.Code, f.Severity, f.Intended = scheduleIgnored, finding.Notice, true
 		f.Sentence = fmt.Sprintf("%s does not follow its schedule, because spec.manual is set", o.Key)
 		f.Remedy = finding.Run("Remove spec.manual, or start each run with %s.", "peer job run "+o.Key.String())
@@ -43,14 +42,14 @@ func unkeptSchedule(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding 
 			f.Continues = api.NoMajority
 		}
 	case hanging != nil:
-		f.Code, f.Since = runSkipped, schedule.Of(o.Fields, "spec").Next(hanging.started)
+		f.Code, f.Since = runSkipped, scheduleOf(specOf(o)).Next(hanging.started)
 		f.Sentence = fmt.Sprintf("%s: its run %s has not ended after %s, so no other begins", o.Key, hanging.name, s.Ago(hanging.started))
 		f.Remedy = finding.Run("End it with %s. spec.deadline says how long a run may take.", "peer job cancel "+o.Key.String())
-	case !skipped.IsZero() && schedule.Of(o.Fields, "spec").Next(skipped).Equal(next):
+	case !skipped.IsZero() && scheduleOf(specOf(o)).Next(skipped).Equal(next):
 		f.Code, f.Severity, f.Intended, f.Since = runSkipped, finding.Notice, true, skipped
-		f.Sentence = fmt.Sprintf("%s skipped its run of %s; %s", o.Key, stamp(skipped), whySkipped(o, status))
+		f.Sentence = fmt.Sprintf("%s skipped its run of %s; %s", o.Key, stamp(skipped), whySkipped(o))
 	default:
-		return lateRun(o, status)
+		return lateRun(o)
 	}
 	return []finding.Finding{f}
 }
@@ -58,24 +57,24 @@ func unkeptSchedule(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding 
 // hangingRun returns the run that has held up a job's schedule for far longer than earlier ones, or nil. It leaves out a run with a
 // deadline, which fails in the end, and one whose pod can't start, which is a problem of its own.
 func hangingRun(s *lifecycle.Scene, o *lifecycle.Object) *run {
-	runs := runsIn(o.Results["runs"].Outputs)
-	i := slices.IndexFunc(runs, func(r *run) bool { return r.state == Running })
-	if i < 0 || o.Fields.Has("spec.deadline") {
+	runs := runsIn(statusOf(o))
+	i := slices.IndexFunc(runs, func(r run) bool { return r.state == Running })
+	if i < 0 || specOf(o).HasDeadline() {
 		return nil
 	}
 
 	started, pods := runs[i].started, s.Cluster.Children(o, loop)
-	if s.Now.Sub(schedule.Of(o.Fields, "spec").Next(started)) <= punctual || s.Now.Sub(started) < hangsAfter(runs[:i+1], pods) {
+	if s.Now.Sub(scheduleOf(specOf(o)).Next(started)) <= punctual || s.Now.Sub(started) < hangsAfter(runs[:i+1], pods) {
 		return nil
 	}
 	if slices.ContainsFunc(pods, func(c lifecycle.ChildState) bool { return c.Trouble.Code != "" }) {
 		return nil
 	}
-	return runs[i]
+	return &runs[i]
 }
 
 // hangsAfter returns how long the last of some runs may take, judged by the successful ones before it.
-func hangsAfter(runs []*run, pods []lifecycle.ChildState) time.Duration {
+func hangsAfter(runs []run, pods []lifecycle.ChildState) time.Duration {
 	var limit time.Duration
 	for i, r := range runs[:len(runs)-1] {
 		if r.state == Succeeded {
@@ -86,7 +85,7 @@ func hangsAfter(runs []*run, pods []lifecycle.ChildState) time.Duration {
 }
 
 // endOf returns when the last pod of a run ended. If the pods are gone, it returns the start of the next run.
-func endOf(r, next *run, pods []lifecycle.ChildState) (end time.Time) {
+func endOf(r, next run, pods []lifecycle.ChildState) (end time.Time) {
 	for _, p := range pods {
 		if at := p.Object.Results["container"].Finished; r.owns(p.Object) && at.After(end) {
 			end = at
@@ -98,11 +97,11 @@ func endOf(r, next *run, pods []lifecycle.ChildState) (end time.Time) {
 	return end
 }
 
-func whySkipped(o *lifecycle.Object, status api.Fields) string {
-	if open := Open(status); len(open) > 0 {
+func whySkipped(o *lifecycle.Object) string {
+	if open := Open(o.Results[stepRuns].Outputs); len(open) > 0 {
 		return fmt.Sprintf("the run %s has not ended", open[0])
 	}
-	if o.Fields.String("spec.missed") == "skip" {
+	if specOf(o).Missed() == "skip" {
 		return "the cluster missed that time, or an earlier run still lasted"
 	}
 	return "an earlier run still lasted"
@@ -111,13 +110,13 @@ func whySkipped(o *lifecycle.Object, status api.Fields) string {
 // neverFinished reports a job whose runs last longer than the time between two of them, and replace each other.
 func neverFinished(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	const enough = 2
-	closed := slices.DeleteFunc(runsIn(o.Results["runs"].Outputs), (*run).open)
-	if len(closed) < enough || o.Fields.String("spec.overlap") != "replace" || !o.Fields.Has("spec.schedule") {
+	closed := slices.DeleteFunc(runsIn(statusOf(o)), run.open)
+	if len(closed) < enough || specOf(o).Overlap() != "replace" || !specOf(o).HasSchedule() {
 		return nil
 	}
 	latest := closed[len(closed)-enough:]
 	_, edited := s.Edited(o.Key, "spec")
-	if slices.ContainsFunc(latest, func(r *run) bool { return r.state != Replaced || !r.started.After(edited) }) {
+	if slices.ContainsFunc(latest, func(r run) bool { return r.state != Replaced || !r.started.After(edited) }) {
 		return nil
 	}
 
@@ -130,8 +129,8 @@ func neverFinished(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 }
 
 // lateRun reports that the last scheduled run made up for a missed time.
-func lateRun(o *lifecycle.Object, status api.Fields) []finding.Finding {
-	for _, r := range slices.Backward(runsIn(status)) {
+func lateRun(o *lifecycle.Object) []finding.Finding {
+	for _, r := range slices.Backward(runsIn(statusOf(o))) {
 		due, err := time.Parse(scheduledName, r.name)
 		if err != nil {
 			continue // a person asked for it

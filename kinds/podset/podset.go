@@ -1,4 +1,3 @@
-// Package podset has the parts that all kinds share whose objects consist of pods.
 package podset
 
 import (
@@ -93,17 +92,6 @@ func Key(parent api.Key, id, suffix string) api.Key {
 	room := 63 - len("-012345-") - max(len(suffix), len("9999"))
 	name := strings.TrimRight(parent.Name[:min(len(parent.Name), room)], "-")
 	return api.Key{Kind: table.Name, Namespace: parent.Namespace, Name: name + "-" + id[:6] + "-" + suffix}
-}
-
-// Alarm adds the field "alarm" once the time in an output of the parent has come. That runs the steps that read it.
-func Alarm(c lifecycle.Cluster, o *lifecycle.Object, output string, derived api.Fields) {
-	switch at := o.Select(output).Time(output); {
-	case at.IsZero():
-	case c.Now().Before(at):
-		c.WakeAt(at)
-	default:
-		derived["alarm"] = api.Time(at)
-	}
 }
 
 // Isolated reports whether at least half of the voters are silent. The others may decide without this machine then.

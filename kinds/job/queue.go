@@ -1,0 +1,101 @@
+package job
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"starling.dev/starling/kinds/schedule"
+)
+
+const (
+	maxQueued = 10
+	// punctual is how late a run may begin without having been missed.
+	punctual = 2 * time.Minute
+)
+
+// enqueue adds a run, unless it is known. It replaces the open runs that match.
+func enqueue(runs []run, name string, replaces func(run) bool) []run {
+	if slices.ContainsFunc(runs, func(r run) bool { return r.name == name }) {
+		return runs
+	}
+
+	runs, added := slices.Clone(runs), run{name: name, state: Queued, number: 1}
+	for i, r := range runs {
+		added.number = r.number + 1
+		if r.open() && replaces(r) {
+			runs[i].state, runs[i].message = Replaced, ""
+		}
+	}
+	return append(runs, added)
+}
+
+// queueRequested adds the runs for a new revision and for `peer job run`. They replace runs that have not started a pod.
+func queueRequested(s state, runs []run) []run {
+	hasNotStarted := func(r run) bool { return !s.hasPod(r.name, podActive, podEnded) }
+	if s.Revision > s.Last.Seen.Revision && !s.Spec.HasSchedule() && !s.Spec.Manual() {
+		runs = enqueue(runs, fmt.Sprint("rev", s.Revision), hasNotStarted)
+	}
+	if s.Requests > s.Last.Seen.Requests {
+		runs = enqueue(runs, Requested(s.Requests), hasNotStarted)
+	}
+	return runs
+}
+
+// timetable is the part of the status that a schedule has. It is zero if the job follows none.
+type timetable struct {
+	schedule      string
+	next, skipped time.Time
+}
+
+// queueScheduled adds one run for the scheduled times that have come, unless the spec says to skip them.
+func queueScheduled(s state, runs []run, c *clock) ([]run, timetable) {
+	times := scheduleOf(s.Spec)
+	if s.Spec.Manual() || times.Next(c.now).IsZero() {
+		return runs, timetable{}
+	}
+
+	t := timetable{schedule: s.Spec.Schedule() + " " + s.Spec.TimeZone(), next: s.Last.Next, skipped: s.Last.Skipped}
+	if t.schedule != s.Last.Seen.Schedule || misdated(times, t.next, c.now) {
+		t.next = times.Next(c.now)
+	}
+
+	if !t.next.After(c.now) {
+		due := times.Last(t.next, c.now)
+		t.next = times.Next(due)
+		if skips(s, runs, c.now.Sub(due)) {
+			t.skipped = due
+		} else {
+			runs = enqueue(runs, due.Format(scheduledName), func(run) bool { return s.Spec.Overlap() == "replace" })
+		}
+	}
+	c.reached(t.next)
+	return runs, t
+}
+
+// skips reports whether a scheduled time that is this late gets no run.
+func skips(s state, runs []run, late time.Duration) bool {
+	open := len(slices.DeleteFunc(slices.Clone(runs), func(r run) bool { return !r.open() }))
+	return (s.Spec.Missed() == "skip" && late > punctual) || (s.Spec.Overlap() == "skip" && open > 0) || open > maxQueued
+}
+
+// misdated reports whether the next time comes from a clock that was far ahead.
+func misdated(s schedule.Schedule, next, now time.Time) bool {
+	return next.After(s.Next(now.Add(time.Hour)))
+}
+
+// queueOrphans adds the runs that have pods, but no record: another executor began them, and its result was overwritten.
+func queueOrphans(s state, runs []run) []run {
+	names := map[string]bool{}
+	for ticket, p := range s.Pods { // sorted below
+		if p.Phase != podLeaving && p.Phase != podGone {
+			names[runOf(ticket)] = true
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		runs = enqueue(runs, name, func(run) bool { return false })
+	}
+	return runs
+}
