@@ -165,7 +165,7 @@ func readerOf(typ string, n *pathNode) (result, reader string) {
 	case api.TypeTime:
 		return "time.Time", "api.Fields.Time"
 	}
-	return "string", "raw"
+	panic(fmt.Sprintf("no accessor reads the type %q", n.typ)) // only custom kinds have values of any type
 }
 
 // entryName returns the name of the type of a map's entries.

@@ -32,6 +32,3 @@ func (m Map[T]) All() iter.Seq2[string, T] {
 		}
 	}
 }
-
-// raw returns the JSON text of a value of any type.
-func raw(flat api.Fields, path string) string { return flat[path] }
