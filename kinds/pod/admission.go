@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -45,7 +46,7 @@ func admit(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	short := sched.Short(need.CPU, need.Memory, free.CPU, free.Memory, all.CPU, all.Memory)
 	listener := false
 	if short == "" {
-		want, listening := hostNumbers(in.Fields), in.Fields.Sub("machine.listening")
+		want, listening := hostNumbers(in.Fields), codec.Decode[forAdmit](in.Fields).Listening
 		short = sched.Taken(want, portHolders(v, in.Machine, in.Key, want, held.Ports, listening))
 		listener = slices.ContainsFunc(want, func(port uint16) bool { return listenerOn(listening, port) != "" })
 	}

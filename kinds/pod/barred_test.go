@@ -19,7 +19,7 @@ func TestOnlyManagersRunPodsThatWrite(t *testing.T) {
 		o.Results = map[string]lifecycle.Result{"schedule": {Outputs: in.Previous}}
 		c.All, c.Dead["a"] = append(c.All, o), lifecycle.Member{Alive: true, Untrusted: true}
 
-		if standing := derive(o, c).String("machine.standing"); (standing == StandingBarred) != (want == "b") {
+		if standing := derive(o, c).Standing; (standing == StandingBarred) != (want == "b") {
 			t.Errorf("%s: the member is %s", role, standing)
 		}
 		if out, err := schedule(c, in); err != nil || out.String("status.machine") != want {

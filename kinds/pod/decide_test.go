@@ -306,11 +306,11 @@ func TestDelegatedAddress(t *testing.T) {
 	// The pod reads it only if its machine reports this mode.
 	o := podOn("a", "", "")
 	o.Results["cloud:allocate"] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: lifecycle.Outputs{"status.loops.cloud.address": `"2001:db8::5"`}}
-	if f := derive(o, c); f.Has("machine.allocated") || f.Has("machine.delegated") {
+	if f := deriveFields(o, c); f.Has("machine.allocated") || f.Has("machine.delegated") {
 		t.Errorf("in mode routed: %v", f)
 	}
 	c.All[0].Results["inventory"] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: lifecycle.Outputs{"status.delegated": "true"}}
-	if f := derive(o, c); f.String("machine.allocated") != "2001:db8::5" || !f.Bool("machine.delegated") {
+	if f := deriveFields(o, c); f.String("machine.allocated") != "2001:db8::5" || !f.Bool("machine.delegated") {
 		t.Errorf("in mode cloud: %v", f)
 	}
 }

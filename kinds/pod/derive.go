@@ -3,10 +3,15 @@ package pod
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -27,76 +32,125 @@ const (
 // derivedShutdown is the derived field that takes a pod out of its services, since its machine shuts down.
 const derivedShutdown = "machine.shutdown"
 
-// derive adds the fields that a pod reads of its machine, below "machine.", and of volumes, configs and secrets.
-func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
-	name, placed := o.Field("status.machine")
-	machine, fields := text(name), make(api.Fields, 4)
+// deriveFields implements [lifecycle.Kind.Derive]. It is the hottest path of the engine; see BenchmarkDerive.
+func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
+	return codec.Encode(derive(o, c))
+}
+
+// derive returns the derived fields of a pod. It reads the cluster, which then calls it again when that changes.
+func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 	if HasVolumes(o.Fields) {
-		deriveVolumes(o, v, fields)
+		d = deriveVolumes(o, c)
 	}
-	deriveKept(o.Fields, fields)
-	deriveShares(o.Fields, fields)
-	volume.DeriveRestore(o, v, fields)
-	if !placed {
-		deriveDevices(o, nil, fields)
-		return fields
+	if restore := workload.RestoreOf(o, c); restore.Pending() { // it comes before a conversion
+		d.Restore = restore
 	}
-	standing := StandingGood // for a pod that has finished, every machine is good
-	if Finished(o, v) {
-		fields[lifecycle.FieldEnded] = "true"
-	} else {
-		standing = machineStanding(o, machine, v)
+	d.KeepsImageVolumes, d.HasShares = usesDockerDefaults(o.Fields), mountsShare(o.Fields)
+
+	placement, isPlaced := o.Field("status.machine")
+	if !isPlaced {
+		d.UnmetDevices = unmetDevices(o, nil)
+		return d
 	}
-	fields["machine.standing"] = api.Str(standing)
-	deriveProbed(o, fields)
-	deriveRestored(o, fields)
-	deriveFollows(o, v, fields)
-	if pins, ok := o.Fields[FieldPins]; ok {
-		fields[derivedPins] = pins
-	} else if pins := Pins(o.Key.Namespace, o.Fields, v); pins != "" {
-		fields[derivedPins] = pins
+
+	name := text(placement)
+	d.Ended, d.Standing = Finished(o, c), StandingGood // for a pod that has finished, every machine is good
+	if !d.Ended {
+		d.Standing = machineStanding(o, name, c)
 	}
-	m, ok := v.Object(api.Key{Kind: "Machine", Name: machine})
-	if !ok {
-		return fields
+	d.Probed, d.forContainer = deriveProbes(o)
+	d.forImage = deriveImage(o, c)
+	d.Pins = derivePins(o, c)
+
+	machine, exists := c.Object(api.Key{Kind: "Machine", Name: name})
+	if !exists {
+		return d
 	}
-	if maintenance.ShutdownOf(m).ID != 0 && !fields.Has(lifecycle.FieldEnded) {
-		fields[derivedShutdown] = "true"
+	d.forAddress = deriveAddress(o, machine)
+	d.forAdmit = forAdmit{Capacity: capacityOf(machine), Listening: listening(machine, hostNumbers(o.Fields))}
+	if !d.Ended {
+		d.ShuttingDown, d.UnmetDevices = maintenance.ShutdownOf(machine).ID != 0, unmetDevices(o, machine)
 	}
-	if p, ok := podPrefix(m); ok {
-		fields["machine.prefix"] = p
-	}
-	if d, ok := m.Field("status.delegated"); ok {
-		fields["machine.delegated"] = d
-		if a, ok := o.Field(cloudAddress); ok {
-			fields["machine.allocated"] = a
+	return d
+}
+
+func mountsShare(spec api.Fields) bool {
+	for at := range spec { // the order has no effect
+		if strings.HasSuffix(at, ".share") && api.Match("spec.containers.*.mounts.*.share", at) {
+			return true
 		}
 	}
-	deriveDevices(o, m, fields)
-	deriveListening(o, m, fields)
-	capacity := m.Select("status.capacity.cpu", "status.capacity.memory")
-	fields["machine.capacity.cpu"] = api.CPU(capacity.CPU("status.capacity.cpu") - m.Fields.CPU("spec.reserve.cpu"))
-	fields["machine.capacity.memory"] = api.Bytes(capacity.Bytes("status.capacity.memory") - m.Fields.Bytes("spec.reserve.memory"))
-	return fields
+	return false
+}
+
+// unmetDevices returns [forSchedule.UnmetDevices]. machine is nil for a pod without one.
+func unmetDevices(o, machine *lifecycle.Object) []string {
+	paths := devicePaths(o.Fields)
+	if len(paths) == 0 || (machine != nil && missingDevice(machine, paths, nil) == "") {
+		return nil
+	}
+	return paths
+}
+
+func deriveImage(o *lifecycle.Object, c lifecycle.Cluster) forImage {
+	d := forImage{FollowsUpdates: fields.PodLifecycle(o.Fields).Restart() != 0 && followsUpdates(o, c)}
+	if o.Revisions.Restores == 0 {
+		return d
+	}
+
+	history := digests.Read(o.Results["image"].Outputs, LoopImage)
+	for _, container := range fields.PodSpec(o.Fields).Containers().Keys() {
+		digest := history.Lookup(container, int64(o.Revisions.Restores), digests.SourceOf(o.Fields, container))
+		if digest != "" {
+			put(&d.RestoredDigests, container, digest)
+		}
+	}
+	return d
+}
+
+func derivePins(o *lifecycle.Object, c lifecycle.Cluster) codec.Raw {
+	if pins, ok := o.Fields[FieldPins]; ok {
+		return codec.Raw(pins)
+	}
+	return codec.Raw(Pins(o.Key.Namespace, o.Fields, c))
+}
+
+func deriveAddress(o, machine *lifecycle.Object) forAddress {
+	d := forAddress{Prefix: podPrefix(machine), Delegated: rawField(machine, "status.delegated")}
+	if d.Delegated != "" {
+		d.Allocated = rawField(o, cloudAddress)
+	}
+	return d
+}
+
+func capacityOf(machine *lifecycle.Object) capacity {
+	total := fields.MachineStatusCapacity(machine.Select("status.capacity.cpu", "status.capacity.memory"))
+	kept := fields.MachineSpec(machine.Fields).Reserve()
+	return capacity{CPU: codec.Some(codec.CPU(total.CPU() - kept.CPU())), Memory: codec.Some(codec.Bytes(total.Memory() - kept.Memory()))}
+}
+
+// rawField returns a field of an object, whichever step has written it.
+func rawField(o *lifecycle.Object, path string) codec.Raw {
+	value, _ := o.Field(path)
+	return codec.Raw(value)
 }
 
 // text decodes a field's value as a string.
-func text(value string) string { return api.Fields{"": value}.String("") }
+func text[T ~string](value T) string { return api.Fields{"": string(value)}.String("") }
 
 // podPrefix returns the prefix from which a machine's pods get their addresses: that of the LAN in
 // mode lan, and otherwise the machine's own.
-func podPrefix(m *lifecycle.Object) (string, bool) {
-	if p, ok := m.Field("status.lan"); ok {
-		return p, true
+func podPrefix(m *lifecycle.Object) codec.Raw {
+	if lan := rawField(m, "status.lan"); lan != "" {
+		return lan
 	}
-	return m.Field("status.prefix")
+	return rawField(m, "status.prefix")
 }
 
 // IsAtHome reports whether an address is in the prefix of a machine's pods. The other machines then
 // need no separate route for it.
 func IsAtHome(m *lifecycle.Object, a netip.Addr) bool {
-	value, _ := podPrefix(m)
-	p, err := netip.ParsePrefix(text(value))
+	p, err := netip.ParsePrefix(text(podPrefix(m)))
 	return err == nil && p.Contains(a)
 }
 

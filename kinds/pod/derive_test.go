@@ -30,11 +30,11 @@ func TestDerive(t *testing.T) {
 	c := kindtest.NewCluster()
 	c.All[0] = kindtest.Machine("a", api.Fields{"spec.reserve.cpu": `"1"`, "spec.reserve.memory": `"1Gi"`})
 	want := api.Fields{"machine.standing": `"good"`, "machine.prefix": `"fd00::a:0:0/96"`, "machine.capacity.cpu": `"3"`, "machine.capacity.memory": `"7Gi"`}
-	if got := derive(podOn("a", "fd00::a:0:1", ""), c); !maps.Equal(got, want) {
+	if got := deriveFields(podOn("a", "fd00::a:0:1", ""), c); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	unplaced := &lifecycle.Object{Fields: api.Fields{}}
-	if got := derive(unplaced, c); len(got) != 0 {
+	if got := deriveFields(unplaced, c); len(got) != 0 {
 		t.Errorf("a pod without a machine reads %v of one", got)
 	}
 }

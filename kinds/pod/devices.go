@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -46,7 +47,7 @@ func deviceRules(f api.Fields, at string, add api.Report) {
 
 // devicesOf returns the devices that a container names by their paths.
 func devicesOf(f api.Fields, container string) (list []host.Device) {
-	for _, d := range f.Strings(api.Child("spec.containers", container) + ".devices") {
+	for _, d := range fields.PodSpec(f).Containers().Get(container).Devices() {
 		if m := deviceForm().FindStringSubmatch(d); m != nil {
 			list = append(list, host.Device{Source: path.Clean(m[1]), Target: cmp.Or(m[2], m[1]), Access: cmp.Or(m[3], "rwm")})
 		}
@@ -56,17 +57,26 @@ func devicesOf(f api.Fields, container string) (list []host.Device) {
 
 // wantedDevices returns the paths and the CDI requests of all containers.
 func wantedDevices(f api.Fields) (paths, requests []string) {
-	if !mentions(f, ".devices") && !mentions(f, ".cdi") {
-		return nil, nil
+	if mentions(f, ".cdi") {
+		for _, container := range fields.PodSpec(f).Containers().All() {
+			requests = append(requests, container.CDI()...)
+		}
+	}
+	return devicePaths(f), requests
+}
+
+// devicePaths returns the paths on the machine of the devices of all containers.
+func devicePaths(f api.Fields) (paths []string) {
+	if !mentions(f, ".devices") {
+		return nil
 	}
 
-	for _, name := range f.Keys("spec.containers") {
+	for _, name := range fields.PodSpec(f).Containers().Keys() {
 		for _, d := range devicesOf(f, name) {
 			paths = append(paths, d.Source)
 		}
-		requests = append(requests, f.Strings(api.Child("spec.containers", name)+".cdi")...)
 	}
-	return paths, requests
+	return paths
 }
 
 // missingDevice returns a clause about the first device that a machine lacks, or "".
@@ -116,16 +126,4 @@ func unavailableDevices(d *lifecycle.Draft, r lifecycle.Edited) (list []string) 
 		}
 	}
 	return list
-}
-
-// derivedDevices has the paths of a pod's devices while it has no machine with all of them. The scheduler reads it instead of the
-// spec's field, which older peers know but don't read: they would disagree on whether a running pod is placed.
-const derivedDevices = "unmetDevices"
-
-// deriveDevices sets [derivedDevices]. machine is nil for a pod without one.
-func deriveDevices(o, machine *lifecycle.Object, derived api.Fields) {
-	paths, _ := wantedDevices(o.Fields)
-	if len(paths) > 0 && !derived.Has(lifecycle.FieldEnded) && (machine == nil || missingDevice(machine, paths, nil) != "") {
-		derived[derivedDevices] = api.List(paths...)
-	}
 }

@@ -50,10 +50,8 @@ func TestPodsAndTheirVolumesGoToTheirDevices(t *testing.T) {
 func TestOnlyAMissingPathPlacesAPodAgain(t *testing.T) {
 	o := &lifecycle.Object{Fields: api.Fields{"spec.containers.app.devices": api.List("/dev/dri")}}
 	for _, m := range append(clusterWithDevices().All, kindtest.Machine("older", nil)) {
-		derived := api.Fields{}
-		deriveDevices(o, m, derived)
-		if derived.Has(derivedDevices) != (m.Key.Name == "a") {
-			t.Errorf("on %s: %v", m.Key.Name, derived)
+		if unmet := unmetDevices(o, m); (len(unmet) > 0) != (m.Key.Name == "a") {
+			t.Errorf("on %s: %v", m.Key.Name, unmet)
 		}
 	}
 }

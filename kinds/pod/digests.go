@@ -98,27 +98,6 @@ func recordDigests(in lifecycle.Inputs, out lifecycle.Outputs) {
 	history.Write(out, in.Fields)
 }
 
-// deriveRestored adds the digests of the revision that a rollback has just restored.
-func deriveRestored(o *lifecycle.Object, fields api.Fields) {
-	if o.Revisions.Restores == 0 {
-		return
-	}
-	history := digests.Read(o.Results["image"].Outputs, LoopImage)
-	for _, container := range o.Fields.Keys("spec.containers") {
-		digest := history.Lookup(container, int64(o.Revisions.Restores), digests.SourceOf(o.Fields, container))
-		if digest != "" {
-			fields[api.Child(derivedRestored, container)] = api.Str(digest)
-		}
-	}
-}
-
-// deriveFollows sets [derivedFollows].
-func deriveFollows(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields) {
-	if o.Fields.Int("lifecycle.restart") != 0 && followsUpdates(o, c) {
-		fields[derivedFollows] = "true"
-	}
-}
-
 // followsUpdates reports whether a pod's deployment has automatic updates.
 func followsUpdates(o *lifecycle.Object, c lifecycle.Cluster) bool {
 	parent, ok := deploymentOf(o, c)

@@ -49,12 +49,6 @@ func usesDockerDefaults(spec api.Fields) bool {
 // derivedKept is the derived field of a pod that keeps the VOLUMEs of an image.
 const derivedKept = "keepsImageVolumes"
 
-func deriveKept(spec, derived api.Fields) {
-	if usesDockerDefaults(spec) {
-		derived[derivedKept] = "true"
-	}
-}
-
 // imageVolumes removes the directories for the VOLUMEs of a pod's images when the pod leaves its machine. The runtime
 // creates them with the containers. A stopped pod keeps them, because it keeps its storage.
 func imageVolumes() lifecycle.Step {

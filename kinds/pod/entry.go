@@ -84,5 +84,5 @@ func Started(o *lifecycle.Object, c lifecycle.Cluster) bool {
 // AwaitsRoom reports whether a step is blocked only because the pod should leave its machine, and fits nowhere else.
 // Such a pod still counts as available. Otherwise an edit could change all pods of drained machines at once.
 func AwaitsRoom(o *lifecycle.Object, s lifecycle.StepState) bool {
-	return s.Loop == LoopScheduler && s.State == lifecycle.StateBlocked && o.Derived.String("machine.standing") != StandingGood
+	return s.Loop == LoopScheduler && s.State == lifecycle.StateBlocked && derivedOf[forSchedule](o).Standing != StandingGood
 }

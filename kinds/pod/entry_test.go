@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -91,8 +92,7 @@ func TestAPodWithAProbedSidecarServes(t *testing.T) {
 	o.Fields = o.Fields.Clone()
 	o.Fields["spec.containers.vpn.role"], o.Fields["spec.containers.vpn.probes.readiness.tcp"] = api.Str("sidecar"), "9000"
 
-	o.Derived = api.Fields{}
-	deriveProbed(o, o.Derived)
+	o.Derived = deriveFields(o, kindtest.NewCluster())
 	started := o.Results["container"]
 	started.Reads = g.ReadsHash(o, "container", "m1")
 	o.Results["container"], o.Derived = started, nil

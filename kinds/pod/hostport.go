@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/lifecycle"
-
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
 
@@ -78,7 +78,9 @@ func hostNumbers(f api.Fields) (list []uint16) {
 // portHolders returns, for each wanted port that is taken on a machine, who has it: a program that
 // listens on it, or the pod that has reserved it. It searches the pods only if one of them has
 // reserved a port.
-func portHolders(v lifecycle.View, machine string, pod api.Key, want []uint16, reserved map[uint16]int, listening api.Fields) map[uint16]string {
+func portHolders(
+	v lifecycle.View, machine string, pod api.Key, want []uint16, reserved map[uint16]int, listening map[int]codec.Raw,
+) map[uint16]string {
 	holders := map[uint16]string{}
 	byPods := map[uint16]bool{}
 	for _, port := range want {
@@ -103,8 +105,8 @@ func portHolders(v lifecycle.View, machine string, pod api.Key, want []uint16, r
 }
 
 // listenerOn returns the program that listens on a port, or "".
-func listenerOn(listening api.Fields, port uint16) string {
-	return listening.String(strconv.Itoa(int(port)))
+func listenerOn(listening map[int]codec.Raw, port uint16) string {
+	return text(listening[int(port)])
 }
 
 // isCrowded reports whether a pod shares a volume with siblings, one of which has its host port on the volume's machine.
@@ -139,33 +141,27 @@ func portFreed(v lifecycle.View, machine string, r refusal, want []uint16) bool 
 	return false
 }
 
-// deriveListening adds the programs that listen on the pod's host ports on its machine.
-func deriveListening(o, machine *lifecycle.Object, fields api.Fields) {
-	for port, by := range listening(machine, hostNumbers(o.Fields)) {
-		fields[api.Child("machine.listening", port)] = by
-	}
-}
-
 // Listeners returns who listens on the host ports of a pod's spec on a machine: programs, or parts of the cluster.
 func Listeners(f api.Fields, machine *lifecycle.Object) (list []string) {
 	by := listening(machine, hostNumbers(f))
-	for _, port := range slices.Sorted(maps.Keys(by)) {
-		list = append(list, by.String(port))
+	asText := func(a, b int) int { return cmp.Compare(strconv.Itoa(a), strconv.Itoa(b)) }
+	for _, port := range slices.SortedFunc(maps.Keys(by), asText) {
+		list = append(list, text(by[port]))
 	}
 	return list
 }
 
 // listening returns the programs that listen on these ports of a machine, by port.
-func listening(machine *lifecycle.Object, ports []uint16) api.Fields {
-	var by api.Fields
+func listening(machine *lifecycle.Object, ports []uint16) (by map[int]codec.Raw) {
 	for _, port := range ports {
-		number := strconv.Itoa(int(port))
-		if program, ok := machine.Field(api.Child("status.listening", number)); ok {
-			if by == nil {
-				by = api.Fields{}
-			}
-			by[number] = program
+		program := rawField(machine, api.Child("status.listening", strconv.Itoa(int(port))))
+		if program == "" {
+			continue
 		}
+		if by == nil {
+			by = map[int]codec.Raw{}
+		}
+		by[int(port)] = program
 	}
 	return by
 }

@@ -20,7 +20,7 @@ func Kind() lifecycle.Kind {
 		Loops: []lifecycle.Loop{
 			scheduler(), admission(), image(), address(), networking(), storage(), sharing(), objects(), data(), container(), readiness(),
 		},
-		Derive:  alias.WithRival(derive),
+		Derive:  alias.WithRival(deriveFields),
 		Sources: Sources,
 		Uses:    Effects,
 		Needs:   Volumes,

@@ -1,10 +1,14 @@
 package pod
 
 import (
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -81,4 +85,79 @@ func Probes(f api.Fields, container string) (list []Probe) {
 		})
 	}
 	return list
+}
+
+// ready decides whether a pod is ready: it runs, and the startup and readiness probes of every
+// container pass. Reports about an older run are ignored.
+func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if in.Fields.Has(derivedShutdown) {
+		return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: in.Machine + " is shutting down"}
+	}
+	if container, code := FailedExit(in.Fields); code != 0 && !in.Fields.Has(FieldTicket) { // otherwise its job reports that
+		reason, message := exitReason(withKill(v, in, container), container)
+		if reason == api.OutOfMemory { // that code is for a container that restarts
+			reason = api.ContainerExited
+		}
+		return nil, &lifecycle.Error{Code: reason, Message: message + ", and won't be restarted", Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
+	}
+	if !in.Fields.Bool("status.running") {
+		sidecars := slices.DeleteFunc(in.Fields.Keys("probed"), func(name string) bool {
+			return roleOf(in.Fields, name) != host.RoleSidecar || in.Fields.Has(api.Child("status.containers", name)+".exit")
+		})
+		if out, err := passed(v, in, sidecars); err != nil {
+			return out, err
+		}
+		if name := initializing(in.Fields); name != "" {
+			return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: fmt.Sprintf("init container %s has not ended yet", name)}
+		}
+		ended := func(name string) bool { return roleOf(in.Fields, name) == "" } // the step reads only exits
+		if len(sidecars) > 0 && !slices.ContainsFunc(in.Fields.Keys("status.containers"), ended) {
+			return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: "the containers after the sidecars are about to start"}
+		}
+		return lifecycle.Outputs{"status.ready": "false"}, nil
+	}
+
+	out, err := passed(v, in, in.Fields.Keys("probed"))
+	if err == nil {
+		recordPassed(v, in, out)
+	}
+	return out, err
+}
+
+// withKill returns the reads of the step ready with [fieldOutOfMemory], which is written together with the exit. As a read, that field
+// would make the step look outdated to earlier releases.
+func withKill(v lifecycle.View, in lifecycle.Inputs, container string) api.Fields {
+	fields := in.Fields.Clone()
+	if o, known := peek(v, in.Key); known {
+		maps.Copy(fields, o.Select(api.Child(fieldOutOfMemory, container)))
+	}
+	return fields
+}
+
+// passed decides by the probes of some containers.
+func passed(v lifecycle.View, in lifecycle.Inputs, containers []string) (lifecycle.Outputs, error) {
+	prober, _ := v.(Prober)
+	var waits []string
+	var patience time.Duration
+	for _, container := range containers {
+		health, known := Health{}, false
+		if prober != nil {
+			health, known = prober.Health(in.ID, container)
+		}
+		switch {
+		case !known || health.Generation != in.Fields.String(api.Child("probed", container)):
+			waits = append(waits, container)
+		case health.Undecided > 0:
+			waits, patience = append(waits, container), max(patience, health.Undecided)
+		case !health.Ready:
+			return nil, &lifecycle.Error{Code: health.Code, Message: health.Message, Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
+		}
+	}
+	if len(waits) > 0 {
+		return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{
+			Message:  fmt.Sprintf("the probes of container %s have not passed yet", strings.Join(waits, ", ")),
+			Patience: patience,
+		}
+	}
+	return lifecycle.Outputs{"status.ready": "true"}, nil
 }

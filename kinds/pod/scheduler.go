@@ -32,7 +32,7 @@ func scheduler() lifecycle.Loop {
 			Reads: []string{
 				"spec.containers.*.resources", "spec.containers.*.hostPorts", "spec.require", "spec.runtime", "home", "finished",
 				"spec.parent.object", "spec.parent.id", "spec.parent.slot", FieldMachine, FieldPrefer, "spec.spread", "status.refusals", "machine.standing",
-				fieldExclude, fieldApart, FieldPortRanges, fieldCDI, derivedDevices,
+				fieldExclude, fieldApart, FieldPortRanges, fieldCDI, "unmetDevices",
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members", selector.NamespaceKind},

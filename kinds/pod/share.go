@@ -79,15 +79,6 @@ func sharing() lifecycle.Loop {
 	}
 }
 
-func deriveShares(spec, derived api.Fields) {
-	for at := range spec { // the order has no effect
-		if strings.HasSuffix(at, ".share") && api.Match("spec.containers.*.mounts.*.share", at) {
-			derived[derivedShares] = "true"
-			return
-		}
-	}
-}
-
 // sharedMount is a mount of a share.
 type sharedMount struct {
 	container, name string

@@ -35,7 +35,7 @@ func MoveOf(o *lifecycle.Object, c lifecycle.Cluster) (Move, bool) {
 	}
 
 	m := Move{Displacement: t.displacement, From: machineOf(o), InService: readyOn(o, machineOf(o))}
-	m.Declined = o.Derived.String("machine.standing") == standingUnwanted && c.Done(o, "schedule")
+	m.Declined = derivedOf[forSchedule](o).Standing == standingUnwanted && c.Done(o, "schedule")
 	m.Blocked = o.Results["schedule"].Phase == lifecycle.PhaseFailed || slices.ContainsFunc(volumeKeys(o), func(key api.Key) bool {
 		v, ok := c.Object(key)
 		return ok && (v.Results["schedule"].Phase == lifecycle.PhaseFailed || v.Results["send"].Phase == lifecycle.PhaseFailed)

@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/selector"
@@ -78,63 +77,6 @@ func Mounted(o *lifecycle.Object) (list []lifecycle.Need) {
 		list = append(list, lifecycle.Need{Key: volume.Key(o.Key.Namespace, name)})
 	}
 	return list
-}
-
-// deriveVolumes adds the machine that the pod's volumes call for, below "home.", and their state, below "volumes.".
-func deriveVolumes(o *lifecycle.Object, v lifecycle.Cluster, f api.Fields) {
-	if Finished(o, v) {
-		f["home.machine"], _ = o.Field("status.machine")
-		f["finished"] = "true"
-		return
-	}
-	var machines, chosen []string
-	for _, need := range Volumes(o.Key, o.Fields) {
-		other, ok := v.Object(need.Key)
-		if !ok || other.Deleted {
-			f["home.missing"] = api.Str(fmt.Sprintf("it uses %s, which does not exist", need.Key))
-			return
-		}
-		if owner := other.Fields[volume.FieldOwner]; need.Fields != nil && owner != need.Fields[volume.FieldOwner] {
-			f["home.missing"] = api.Str(fmt.Sprintf("it declares %s, which belongs to %s", need.Key, cmp.Or(text(owner), "nobody")))
-			return
-		}
-		s, at := volume.In(v, other), api.Child("volumes", need.Key.Name)
-		volume.DeriveConversion(s, f)
-		machines = append(machines, s.Destination())
-		if s.Request.From != "" && s.Claim.Machine != "" {
-			chosen = append(chosen, s.Destination())
-		}
-		f[at+".version"] = api.Str(versionOf(v, s))
-		if s.Held() {
-			f[at+".machine"] = api.Str(s.Claim.Machine)
-		}
-		if old := predecessor(v, o, need.Key, s.Claim.Machine); old != nil {
-			f[at+".leaving"] = api.Str(old.Key.Name)
-		}
-		if leased(v, s) {
-			f[api.Child("leases", s.ID)] = api.Int(s.Claim.Fence)
-		}
-	}
-	if machines = slices.Compact(machines); len(machines) > 1 {
-		machines = append(chosen, "") // a new home that a person chose needs the pod to leave the old one
-	}
-	f["home.machine"] = api.Str(machines[0])
-}
-
-// versionOf returns the version of a volume's data. In a plan, that includes the generation that a change of sync begins.
-func versionOf(v lifecycle.Cluster, s volume.State) string {
-	if stepview.Edited(v, s.Key) && s.Sync != s.Claim.Sync {
-		s.Claim.Generation++
-	}
-	return s.Version()
-}
-
-// leased reports whether a volume's pods need its lease. In a plan, the claim has yet to follow the spec.
-func leased(v lifecycle.Cluster, s volume.State) bool {
-	if stepview.Edited(v, s.Key) {
-		return s.Fields.String("spec.onLoss") == LossFailover
-	}
-	return s.Claim.Leased
 }
 
 // storage waits until the pod's machine holds its volumes.

@@ -20,8 +20,11 @@ type node interface {
 
 // join appends a path, which may be empty, to another one.
 func join(at, path string) string {
-	if at == "" || path == "" {
-		return at + path
+	switch {
+	case at == "":
+		return path
+	case path == "":
+		return at
 	}
 	return at + "." + path
 }
@@ -179,7 +182,8 @@ func (m mapping) parseKey(segment string) (key reflect.Value, ok bool) {
 }
 
 func (m mapping) put(flat api.Fields, at string, v reflect.Value) {
-	for key, entry := range v.Seq2() { // the order has no effect
+	for entries := v.MapRange(); entries.Next(); { // the order has no effect
+		key, entry := entries.Key(), entries.Value()
 		if key.CanInt() {
 			m.entry.put(flat, join(at, api.Int(key.Int())), entry)
 		} else {

@@ -27,6 +27,10 @@ type Restore struct {
 
 // RestoreOf returns the restore that a workload has to stop for.
 func RestoreOf(o *lifecycle.Object, c lifecycle.Cluster) Restore {
+	if !o.Fields.Has(volume.FieldRestore) { // a fast path
+		return Restore{}
+	}
+
 	derived := api.Fields{}
 	volume.DeriveRestore(o, c, derived)
 	return codec.Decode[Restore](derived)
