@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 )
 
 // FieldAccess is the role with which the containers of a pod call the API.
@@ -44,7 +45,7 @@ func CommonAccess(a, b string) string {
 
 // hasClusterAccess reports whether the role in a spec reaches beyond its namespace.
 func hasClusterAccess(f api.Fields) bool {
-	role := f.String(FieldAccess)
+	role := fields.PodSpec(f).Access()
 	return role == AccessClusterViewer || role == AccessClusterAdmin
 }
 

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/internal/spec/lookup"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -77,15 +78,13 @@ func foreignRequirements(d *lifecycle.Draft, r lifecycle.Edited) (list []string)
 
 // volumeMounts returns the volumes that the containers of a spec mount, with their subpaths, by path.
 func volumeMounts(spec api.Fields) map[string]string {
-	mounts := map[string]string{}
-	for _, container := range spec.Keys("spec.containers") {
-		all := api.Child("spec.containers", container) + ".mounts"
-		for _, name := range spec.Keys(all) {
-			mount := spec.Sub(api.Child(all, name))
-			if mount.Has("volume") {
-				mounts[mount.String("path")] = path.Join(mount.String("volume"), mount.String("subpath"))
-			} else if slices.Contains(spec.Keys("spec.volumes"), name) {
-				mounts[mount.String("path")] = path.Join(name, mount.String("subpath"))
+	mounts, own := map[string]string{}, fields.PodSpec(spec).Volumes().Keys()
+	for _, c := range containersOf(spec).All() {
+		for name, m := range c.Mounts().All() {
+			if m.HasVolume() {
+				mounts[m.Path()] = path.Join(m.Volume(), m.Subpath())
+			} else if slices.Contains(own, name) {
+				mounts[m.Path()] = path.Join(name, m.Subpath())
 			}
 		}
 	}
@@ -116,13 +115,12 @@ func changedPasswords(r lifecycle.Edited) (list []string) {
 	if !HasVolumes(r.Before) {
 		return nil
 	}
-	for _, container := range r.After.Keys("spec.containers") {
-		env := api.Child("spec.containers", container) + ".env"
-		before, after := r.Before.Map(env), r.After.Map(env)
-		for _, name := range slices.Sorted(maps.Keys(after)) {
+	for container, c := range containersOf(r.After).All() {
+		for name, after := range c.Env().All() {
+			before := containersOf(r.Before).Get(container).Env().Get(name)
 			// A value that moves into a secret is most likely the same.
-			hidden := !strings.Contains(before[name], "${secret/") && strings.Contains(after[name], "${secret/")
-			if before[name] != "" && before[name] != after[name] && !hidden && secretname.GuardsData(name) {
+			hidden := !strings.Contains(before, "${secret/") && strings.Contains(after, "${secret/")
+			if before != "" && before != after && !hidden && secretname.GuardsData(name) {
 				list = append(list, fmt.Sprintf("%s has data, and %s changes; %s", r.Key, name, keepsPassword))
 			}
 		}

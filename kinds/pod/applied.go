@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -20,7 +21,7 @@ func apply(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 	wakeDependencies(ctx, h, in)
 
 	out, err := start(ctx, h, in)
-	if err != nil || !in.Fields.Has("spec.parent.id") || in.Fields.Has(FieldTicket) {
+	if parent := fields.PodSpec(in.Fields).Parent(); err != nil || !parent.HasID() || parent.HasTicket() {
 		return out, err
 	}
 

@@ -52,19 +52,19 @@ func attributeRules(f api.Fields, mount string, add api.Report) {
 }
 
 // ownVolumeRoot sets the mode and owners of the mount of a volume.
-func ownVolumeRoot(f api.Fields, container, mount string, m *host.Mount) {
-	all, _ := config.ParseAttributes(f.Strings(mount + ".attributes")) // the spec is valid
+func ownVolumeRoot(c containerView, mount mountView, m *host.Mount) {
+	all, _ := config.ParseAttributes(mount.Attributes()) // the spec is valid
 	m.Exact, m.Root = len(all) > 0, all["."]
 
-	if !m.Exact && sourceOf(f, mount) == "" && hasDockerDefaults(f, container) {
+	if !m.Exact && mountSource(mount) == "" && hasDockerDefaults(c) {
 		m.Root = dockerRoot
 	}
 }
 
 // addFiles adds the values of a use to the content of a container, as the files of its mount.
-func addFiles(content *host.Content, f api.Fields, container string, u use, values map[string]string) (err error) {
+func addFiles(content *host.Content, mount mountView, u use, values map[string]string) (err error) {
 	var executable, lines []string
-	if f.Bool(u.field(container, "unpack")) {
+	if mount.Unpack() {
 		if values, executable, err = config.Unpack(values); err != nil {
 			return err
 		}
@@ -77,14 +77,14 @@ func addFiles(content *host.Content, f api.Fields, container string, u use, valu
 	if err != nil {
 		return err
 	}
-	own, _ := config.ParseAttributes(f.Strings(u.field(container, "attributes"))) // the spec is valid
+	own, _ := config.ParseAttributes(mount.Attributes()) // the spec is valid
 	maps.Copy(packed, own)
 	if u.name != "" { // the machine would follow a link to the mounted file
 		maps.DeleteFunc(packed, func(_ string, a host.Attributes) bool { return a.Mode.Type() == fs.ModeSymlink })
 	}
 
 	content.Mounts[u.mount] = values
-	put(&content.Executable, u.mount, append(executable, f.Strings(u.field(container, "executable"))...))
+	put(&content.Executable, u.mount, append(executable, mount.Executable()...))
 	if len(packed) > 0 {
 		put(&content.Attributes, u.mount, packed)
 	}

@@ -12,20 +12,40 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
-// derivedPins is the derived field with the versions of the values that a pod uses.
-const derivedPins = "pins"
+// dataReads are the fields that the steps values and data read.
+type dataReads struct {
+	// Spec has only the containers' env, mounts and onChange.
+	Spec    fields.PodSpec
+	Machine string `path:"status.machine"`
+	pinnedValues
+}
+
+// dataOutputs are the outputs of the step data.
+type dataOutputs struct {
+	// Versions has the containers that use a config or secret.
+	Versions map[string]dataVersions `path:"status.data"`
+}
+
+// dataVersions identify the values of a container.
+type dataVersions struct {
+	// Fixed covers the values that it starts with, so a change restarts it. Live covers the files that are replaced while it runs.
+	Fixed string `path:"fixed"`
+	Live  string `path:"live"`
+}
 
 // data writes the values of configs and secrets to the machine's memory, where containers get them.
 func data() lifecycle.Loop {
-	reads := []string{"status.machine", derivedPins, "spec.containers.*.env", "spec.containers.*.mounts", "spec.containers.*.onChange"}
+	reads := codec.Paths[dataReads]("spec.containers.*.env", "spec.containers.*.mounts", "spec.containers.*.onChange")
 	return lifecycle.Loop{
 		Name: LoopData,
 		Steps: []lifecycle.Step{{
 			Name:     "values",
-			If:       []string{derivedPins},
+			If:       codec.Paths[pinnedValues](),
 			Requires: []string{"admit"},
 			Where:    lifecycle.OnMachine,
 			Reads:    reads,
@@ -33,28 +53,31 @@ func data() lifecycle.Loop {
 			Decide:   checkValues,
 		}, {
 			Name:       "data",
-			If:         []string{derivedPins},
+			If:         codec.Paths[pinnedValues](),
 			Requires:   []string{"values"},
 			RequiredBy: []string{"container"},
 			Where:      lifecycle.OnMachine,
 			Reads:      reads,
-			Outputs:    []string{"status.data"},
+			Outputs:    codec.Paths[dataOutputs](),
 			Timeout:    time.Minute,
 			Retry:      lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
 			Do:         stephost.Do(provide),
 			Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
 				return h.Data().Prune(in.ID, nil)
 			}),
-			Expect: provided,
+			Expect: func(in lifecycle.Inputs) lifecycle.Outputs {
+				return codec.Encode(provided(codec.Decode[dataReads](in.Fields)))
+			},
 		}},
 	}
 }
 
 // checkValues waits until all values exist that the pod names.
 func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	pins := in.Fields.Strings(derivedPins)
-	for _, container := range in.Fields.Keys("spec.containers") {
-		for _, u := range usesOf(in.Fields, container) {
+	r := codec.Decode[dataReads](in.Fields)
+	pins := r.Pins.Strings()
+	for container, c := range r.Spec.Containers().All() {
+		for _, u := range usesIn(c) {
 			problem := fmt.Sprintf("has no value %q", u.name)
 			if !slices.Contains(pins, u.source) {
 				problem = "does not exist"
@@ -67,108 +90,112 @@ func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 	return lifecycle.Outputs{}, nil
 }
 
-// provided returns two versions for each container: one covers its values at the start, and one the files that are
-// replaced while it runs.
-func provided(in lifecycle.Inputs) lifecycle.Outputs {
-	out, pins := lifecycle.Outputs{}, in.Fields.Strings(derivedPins)
-	for _, container := range in.Fields.Keys("spec.containers") {
-		uses := usesOf(in.Fields, container)
-		fixed, live := fmt.Sprintf("%q", referringEnv(in.Fields, container)), ""
+// provided returns the versions of the containers' values. They hash the JSON text of some fields, and must never change: an upgrade
+// would restart the containers.
+func provided(r dataReads) (out dataOutputs) {
+	pins := r.Pins.Strings()
+	for container, c := range r.Spec.Containers().All() {
+		uses := usesIn(c)
+		if len(uses) == 0 {
+			continue
+		}
+
+		fixed, live := fmt.Sprintf("%q", referringEnv(c)), ""
 		for _, u := range uses {
-			fixed += fmt.Sprintf("%q %q %q", u.source, u.name, u.mount) + in.Fields[u.field(container, "executable")] + in.Fields[u.field(container, "unpack")]
-			fixed += in.Fields[u.field(container, "attributes")]
+			at := mountPath(container, u.mount)
+			fixed += fmt.Sprintf("%q %q %q", u.source, u.name, u.mount)
+			fixed += r.Spec[at+".executable"] + r.Spec[at+".unpack"] + r.Spec[at+".attributes"]
 			if versions := fmt.Sprintf("%q", u.versions(pins)); u.live {
 				live += versions
 			} else {
 				fixed += versions
 			}
 		}
-		if at := api.Child("status.data", container); len(uses) > 0 {
-			out[at+".fixed"], out[at+".live"] = api.Str(config.Version(fixed)), api.Str(config.Version(live))
-		}
+		put(&out.Versions, container, dataVersions{Fixed: config.Version(fixed), Live: config.Version(live)})
 	}
 	return out
 }
 
-// field returns the path of a field of the mount.
-func (u use) field(container, name string) string {
-	return api.Join("spec", "containers", container, "mounts", u.mount, name)
+// needsSignal reports whether a container has to be told of new values: it keeps running, its files have changed, and its onChange
+// is a signal.
+func needsSignal(onChange string, last, next dataVersions) bool {
+	return signals[onChange] && next.Fixed == last.Fixed && next.Live != last.Live
 }
 
 // referringEnv returns the environment variables that contain references.
-func referringEnv(f api.Fields, container string) map[string]string {
-	env := f.Map(api.Child("spec.containers", container) + ".env")
+func referringEnv(c containerView) map[string]string {
+	env := maps.Collect(c.Env().All())
 	maps.DeleteFunc(env, func(_, value string) bool { return len(references(value)) == 0 })
 	return env
 }
 
-// dataID names a container's data on the machine, given the pod's status.
-func dataID(podID string, status api.Fields, container string) host.DataID {
-	return host.DataID{PodID: podID, Container: container, Version: status.String(api.Child("status.data", container) + ".fixed")}
-}
-
 func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	out := provided(in)
-	for _, container := range out.Keys("status.data") {
-		if err := provideOne(ctx, h, in, container, out); err != nil {
-			// Running containers keep their data, and stay in their services.
+	r, last := codec.Decode[dataReads](in.Fields), codec.Decode[dataOutputs](in.Previous)
+	out := provided(r)
+	if !h.Has(stephost.Data) {
+		return codec.Encode(out), nil
+	}
+
+	for _, container := range slices.Sorted(maps.Keys(out.Versions)) {
+		c, next := r.Spec.Containers().Get(container), out.Versions[container]
+		content, err := contentOf(ctx, h, in.Key.Namespace, c, r.Pins.Strings())
+		if err == nil {
+			err = h.Data().Write(host.DataID{PodID: in.ID, Container: container, Version: next.Fixed}, content)
+		}
+		if err == nil && needsSignal(onChange(c), last.Versions[container], next) {
+			err = h.Signal(ctx, in.ID, container, onChange(c))
+		}
+		if err != nil { // running containers keep their data, and stay in their services
 			return nil, &lifecycle.Error{Code: api.CodeOf(err), Message: err.Error(), Outputs: in.Previous}
 		}
 	}
-	return out, nil
+	return codec.Encode(out), nil
 }
 
-func provideOne(ctx context.Context, h stephost.Host, in lifecycle.Inputs, container string, out lifecycle.Outputs) error {
-	if !h.Has(stephost.Data) {
-		return nil
-	}
-
-	uses, pins := usesOf(in.Fields, container), in.Fields.Strings(derivedPins)
-	values, content := map[use]map[string]string{}, host.Content{Env: referringEnv(in.Fields, container), Mounts: map[string]map[string]string{}}
-	for _, u := range uses {
+// contentOf fetches the pinned values of a container, and returns its variables and files.
+func contentOf(ctx context.Context, h stephost.Host, namespace string, c containerView, pins []string) (host.Content, error) {
+	content := host.Content{Env: referringEnv(c), Mounts: map[string]map[string]string{}}
+	values := map[use]map[string]string{}
+	for _, u := range usesIn(c) {
 		var err error
-		if values[u], err = h.Values(ctx, u.key(in.Key.Namespace), u.versions(pins)); err != nil {
-			return err
+		if values[u], err = h.Values(ctx, u.key(namespace), u.versions(pins)); err != nil {
+			return content, err
 		}
 		if u.mount == "" {
 			continue
 		}
-		if err := addFiles(&content, in.Fields, container, u, values[u]); err != nil {
-			return api.Errorf(api.StepFailed, "%s: %v", u.source, err)
+		if err := addFiles(&content, c.Mounts().Get(u.mount), u, values[u]); err != nil {
+			return content, api.Errorf(api.StepFailed, "%s: %v", u.source, err)
 		}
 	}
+
 	for variable, text := range content.Env {
 		content.Env[variable] = expand(text, func(u use) string { return values[u][u.name] })
 	}
-	id, live, how := dataID(in.ID, out, container), api.Child("status.data", container)+".live", onChange(in.Fields, container)
-	if err := h.Data().Write(id, content); err != nil {
-		return err
-	}
-	if signals[how] && id == dataID(in.ID, in.Previous, container) && out[live] != in.Previous[live] {
-		return h.Signal(ctx, in.ID, container, how)
-	}
-	return nil
+	return content, nil
 }
 
 // addData adds the mounts and the environment of the step data to the containers. It returns the data that they use.
-func addData(h stephost.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (used []host.DataID) {
+func addData(h stephost.Host, podID string, r containerReads, specs []host.ContainerSpec) (used []host.DataID) {
 	if !h.Has(stephost.Data) {
 		return nil
 	}
 
 	for i := range specs {
 		c := &specs[i]
-		id := dataID(in.ID, in.Fields, c.Name)
+		id := host.DataID{PodID: podID, Container: c.Name, Version: r.Data[c.Name]}
 		if id.Version == "" {
 			continue
 		}
-		for _, u := range usesOf(in.Fields, c.Name) {
+
+		declared := r.Spec.Containers().Get(c.Name)
+		for _, u := range usesIn(declared) {
 			used = append(used, id)
 			if u.mount == "" {
 				c.EnvFile = h.Data().EnvFile(id)
 				continue
 			}
-			target := in.Fields.String(api.Join("spec", "containers", c.Name, "mounts", u.mount, "path"))
+			target := declared.Mounts().Get(u.mount).Path()
 			if n := slices.IndexFunc(c.Mounts, func(m host.Mount) bool { return m.Target == target }); n >= 0 { // a volume
 				c.Mounts[n].Files, c.Mounts[n].File = h.Data().MountDir(id, u.mount), u.name
 				continue

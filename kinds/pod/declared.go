@@ -2,16 +2,12 @@ package pod
 
 import (
 	"cmp"
-	"context"
-	"maps"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
 )
 
@@ -72,15 +68,23 @@ func (p Probe) StartFailures() int64 {
 }
 
 // unmounted returns some of the volumes of a container's image that have no mount at, above or below them.
-func unmounted(ctx context.Context, h stephost.Host, f api.Fields, s host.ContainerStatus) []string {
-	d, _ := h.Declared(ctx, s.ID) // a warning must not fail a running container
-	mounts := api.Child("spec.containers", s.Name) + ".mounts"
-	list := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Volumes)), func(volume string) bool {
-		return len(volume) > 256 || slices.ContainsFunc(f.Keys(mounts), func(name string) bool {
-			at := api.Child(mounts, name)
-			v, m := path.Join("/", volume)+"/", path.Clean(f.String(at+".path"))+"/"
-			return strings.HasPrefix(v, m) || strings.HasPrefix(m, v) && sourceOf(f, at) == ""
-		})
-	})
+func unmounted(c containerView, volumes []string) (list []string) {
+	for _, volume := range volumes {
+		if len(volume) <= 256 && !hasMountFor(c, volume) {
+			list = append(list, volume)
+		}
+	}
 	return list[:min(len(list), 16)]
+}
+
+// hasMountFor reports whether a container has a mount at or above a directory, or one without a config or secret below it.
+func hasMountFor(c containerView, dir string) bool {
+	dir = path.Join("/", dir) + "/"
+	for _, m := range c.Mounts().All() {
+		target := path.Clean(m.Path()) + "/"
+		if strings.HasPrefix(dir, target) || (strings.HasPrefix(target, dir) && mountSource(m) == "") {
+			return true
+		}
+	}
+	return false
 }

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -14,9 +15,9 @@ import (
 func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (clauses []string) {
 	var images, machines []string
 	for _, o := range pods {
-		machines = append(machines, o.Status().String("status.machine"))
-		for _, name := range o.Fields.Keys("spec.containers") {
-			images = append(images, o.Fields.String(api.Child("spec.containers", name)+".image"))
+		machines = append(machines, fields.PodStatus(o.Status()).Machine())
+		for _, c := range containersOf(o.Fields).All() {
+			images = append(images, c.Image())
 		}
 	}
 	if len(pods) == 0 {
@@ -26,13 +27,13 @@ func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (cl
 	where := finding.List(distinct(machines))
 	clauses = append(clauses, fmt.Sprintf("it runs %s on %s", finding.List(distinct(images)), where))
 	clauses = append(clauses, commandOf(pods[0])...)
-	if len(spec.Keys("spec.volumes")) > 0 && len(pods) > 1 {
+	if fields.PodSpec(spec).Volumes().Len() > 0 && len(pods) > 1 {
 		clauses = append(clauses, fmt.Sprintf("each of its %d pods has volumes of its own, so they share no data", len(pods)))
 	} else if !HasVolumes(spec) {
 		clauses = append(clauses, "it has no volume")
 	}
 
-	if ports := HostPorts(spec); len(ports) > 0 && !spec.Bool("spec.network.publish") {
+	if ports := HostPorts(spec); len(ports) > 0 && !fields.PodSpec(spec).Network().Publish() {
 		clauses = append(clauses, fmt.Sprintf("its host port %d is open only on %s", ports[0].Host, where))
 	}
 	return slices.Concat(clauses, describeSleep(s, spec, pods), LastLineOf(s, pods))
@@ -46,7 +47,7 @@ func describeSleep(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object
 	hasFinding := func(o *lifecycle.Object) bool { return slices.ContainsFunc(s.Observed(o.Key), isTold) }
 
 	switch {
-	case !spec.Has(FieldSleep) || slices.ContainsFunc(pods, hasFinding):
+	case !fields.PodSpec(spec).HasSleep() || slices.ContainsFunc(pods, hasFinding):
 		return nil
 	case SleepsAfter(pods[0]) == 0:
 		return []string{"it never sleeps, since it shares a volume that fails over"}
@@ -58,7 +59,7 @@ func describeSleep(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object
 // commandOf returns a clause with the command that the spec gives a pod's only container, or nil if that is missing or long.
 func commandOf(o *lifecycle.Object) []string {
 	const longest = 80
-	names := o.Fields.Keys("spec.containers")
+	names := containersOf(o.Fields).Keys()
 	if len(names) != 1 {
 		return nil
 	}

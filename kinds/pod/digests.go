@@ -9,25 +9,15 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
-
-// derivedRestored is the derived map from containers to the digests that they ran in the revision of a rollback.
-const derivedRestored = "restored"
-
-// derivedFollows is true for a restarted pod whose deployment has automatic updates. These choose its images, after snapshots.
-const derivedFollows = "follows"
 
 // resolution is the occasion on which a container's tag was resolved.
 type resolution struct {
 	image   string
 	restart int64
 	refresh string // with its lock
-}
-
-func resolutionOf(spec api.Fields, container string) resolution {
-	at := api.Child("spec.containers", container)
-	return resolution{spec.String(at + ".image"), spec.Int("lifecycle.restart"), spec.String(at + ".refresh")}
 }
 
 // String returns the value of status.resolved.
@@ -39,13 +29,22 @@ func (r resolution) String() string {
 	return text
 }
 
-// lastResolution returns the resolution that a status records, or the zero value.
-func lastResolution(status api.Fields, container string) (r resolution) {
+// parseResolution reverses [resolution.String]. It returns the zero value for "".
+func parseResolution(text string) (r resolution) {
 	var rest, restart string
-	r.image, rest, _ = strings.Cut(status.String(api.Child("status.resolved", container)), " at restart ")
+	r.image, rest, _ = strings.Cut(text, " at restart ")
 	restart, r.refresh, _ = strings.Cut(rest, " and refresh ")
 	r.restart, _ = strconv.ParseInt(restart, 10, 64) // 0 if there is none
 	return r
+}
+
+// namesDigest reports whether the image has the form NAME@DIGEST, so that there is no tag to resolve.
+func (r resolution) namesDigest() bool { return strings.Contains(r.image, "@") }
+
+// lockedDigest returns the digest that the pod's parent has chosen, or "".
+func (r resolution) lockedDigest() string {
+	_, digest := digests.CutLock(r.refresh)
+	return digest
 }
 
 func (r resolution) source() digests.Source {
@@ -53,49 +52,102 @@ func (r resolution) source() digests.Source {
 	return digests.Source{Image: r.image, Refresh: refresh}
 }
 
+// imageState is what the step image knows about one container.
+type imageState struct {
+	Container string
+	// Wanted is the resolution that the spec asks for. Last is the one in the status, or zero.
+	Wanted, Last resolution
+	// LastDigest and LastStale are the outcome of Last; see [imageOutputs].
+	LastDigest, LastStale string
+	// Restored is the digest that the container ran in the revision of a rollback, or "".
+	Restored string
+	// FollowsUpdates is true if automatic updates choose its image, so that a restart must not.
+	FollowsUpdates bool
+}
+
+// imageStates returns the state of each container, sorted by name.
+func imageStates(r imageReads, last imageOutputs) (list []imageState) {
+	for name, c := range r.Spec.Containers().All() {
+		list = append(list, imageState{
+			Container: name,
+			Wanted:    resolution{image: c.Image(), restart: r.Restart, refresh: c.Refresh()},
+			Last:      parseResolution(last.Resolved[name]), LastDigest: last.Digests[name], LastStale: last.Stale[name],
+			Restored: r.RestoredDigests[name], FollowsUpdates: r.FollowsUpdates && update.Tag(api.Fields(r.Spec), name) != "",
+		})
+	}
+	return list
+}
+
 // knownDigest returns the digest that a container has to run, or "" if its tag must be resolved. A pod that has only
 // moved, or whose peer was restarted, keeps its image. A restart of the pod itself resolves the tag again, unless updates follow that.
-func knownDigest(in lifecycle.Inputs, container string) string {
-	now, before := resolutionOf(in.Fields, container), lastResolution(in.Previous, container)
-	restored := in.Fields.String(api.Child(derivedRestored, container))
-	_, locked := digests.CutLock(now.refresh)
-	if in.Fields.Has(derivedFollows) && update.Tag(in.Fields, container) != "" {
-		now.restart = before.restart
+func (s imageState) knownDigest() string {
+	wanted := s.Wanted
+	if s.FollowsUpdates {
+		wanted.restart = s.Last.restart
 	}
 
 	switch {
-	case restored != "":
-		return restored
-	case now == before:
-		return in.Previous.String(api.Child("status.images", container))
-	case now.image == before.image && now.refresh == before.refresh:
+	case s.Restored != "":
+		return s.Restored
+	case wanted == s.Last:
+		return s.LastDigest
+	case wanted.image == s.Last.image && wanted.refresh == s.Last.refresh: // the pod was restarted
 		return ""
-	case before.image == "" && now.restart != 0: // the locked image may be gone from its registry
+	case s.Last.image == "" && wanted.restart != 0: // the locked image may be gone from its registry
 		return ""
 	}
-	return locked
+	return wanted.lockedDigest()
 }
 
-// recordDigests adds the history of a pod's images to the outputs of its step image. The history begins with the first
+// expectedDigest returns the digest that a plan assumes, or "" if only the pull can tell.
+func (s imageState) expectedDigest() string {
+	if s.Wanted.namesDigest() && s.Wanted.image == s.Last.image {
+		return s.LastDigest
+	}
+	return s.knownDigest()
+}
+
+// pullPlan says how a machine gets an image.
+type pullPlan struct {
+	Ref string
+	// AskRegistry is true if the machine must not trust the image that it has for Ref.
+	AskRegistry bool
+	// Stale is the earlier failure of the registry, if that still applies.
+	Stale string
+}
+
+// planPull returns how to get a container's image. keep is the digest that it has to run, or "" to resolve its tag.
+func (s imageState) planPull(keep string) pullPlan {
+	if keep == "" || s.Wanted.namesDigest() {
+		// With a refresh, even a new pod doesn't trust the machine's tag.
+		return pullPlan{Ref: s.Wanted.image, AskRegistry: s.Wanted.image == s.Last.image || s.Wanted.refresh != ""}
+	}
+
+	p := pullPlan{Ref: s.Wanted.image + "@" + keep}
+	if s.Wanted.source() == s.Last.source() && keep == s.LastDigest {
+		p.Stale = s.LastStale
+	}
+	return p
+}
+
+// recordDigests returns the history of a pod's images, after a revision has got some digests. The history begins with the first
 // change. A pod with a locked digest needs none, since its parent keeps the history.
-func recordDigests(in lifecycle.Inputs, out lifecycle.Outputs) {
-	history := digests.Read(in.Previous, LoopImage)
-	for _, container := range in.Fields.Keys("spec.containers") {
-		now, before := resolutionOf(in.Fields, container), lastResolution(in.Previous, container)
-		path := api.Child("status.images", container)
-		if _, locked := digests.CutLock(now.refresh); locked != "" {
-			return
+func recordDigests(last digests.Stored, revision int64, spec fields.PodSpec, states []imageState, got map[string]string) digests.Stored {
+	history := digests.Load(last)
+	for _, s := range states {
+		if s.Wanted.lockedDigest() != "" {
+			return nil
 		}
 
-		changed := before.image != "" && (now.source() != before.source() || out[path] != in.Previous[path])
-		if changed && !history.Knows(container) {
-			history.Record(container, 0, before.source(), in.Previous.String(path))
+		changed := s.Last.image != "" && (s.Wanted.source() != s.Last.source() || got[s.Container] != s.LastDigest)
+		if changed && !history.Knows(s.Container) {
+			history.Record(s.Container, 0, s.Last.source(), s.LastDigest)
 		}
-		if history.Knows(container) {
-			history.Record(container, int64(in.Rev), now.source(), out.String(path))
+		if history.Knows(s.Container) {
+			history.Record(s.Container, revision, s.Wanted.source(), got[s.Container])
 		}
 	}
-	history.Write(out, in.Fields)
+	return history.Store(api.Fields(spec))
 }
 
 // followsUpdates reports whether a pod's deployment has automatic updates.
@@ -107,18 +159,17 @@ func followsUpdates(o *lifecycle.Object, c lifecycle.Cluster) bool {
 // forLostDigest returns a remedy if the message of a failed pull names a digest that the pod has kept for a tag.
 func forLostDigest(c lifecycle.Cluster, o *lifecycle.Object, message string) (finding.Remedy, bool) {
 	const advice = "The app keeps the digest that it ran before. Load exactly that image, or switch to the tag's current one"
-	for _, container := range o.Fields.Keys("spec.containers") {
-		at := api.Child("spec.containers", container)
-		if !strings.Contains(message, " "+o.Fields.String(at+".image")+"@") {
+	for container, spec := range containersOf(o.Fields).All() {
+		if !strings.Contains(message, " "+spec.Image()+"@") {
 			continue
 		}
 
 		_, inDeployment := deploymentOf(o, c)
-		canRestart := inDeployment || !o.Fields.Has("spec.parent.object")
-		if canRestart && !followsUpdates(o, c) && !o.Derived.Has(api.Child(derivedRestored, container)) {
+		canRestart := inDeployment || !fields.PodSpec(o.Fields).Parent().HasObject()
+		if canRestart && !followsUpdates(o, c) && derivedOf[forImage](o).RestoredDigests[container] == "" {
 			return finding.Run(advice+" with %s.", "peer restart "+Owner(o)), true
 		}
-		return finding.Run(advice+": give "+at+".refresh a new value with %s.", "peer edit "+Owner(o)), true
+		return finding.Run(advice+": give "+containerPath(container)+".refresh a new value with %s.", "peer edit "+Owner(o)), true
 	}
 	return finding.Remedy{}, false
 }

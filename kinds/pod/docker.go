@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -36,29 +37,30 @@ var dockerFields = []api.Field{
 // dockerRoot describes the root of a new volume in Docker.
 var dockerRoot = host.Attributes{Mode: fs.ModeDir | 0o755}
 
-func hasDockerDefaults(f api.Fields, container string) bool {
-	return f.String(api.Child("spec.containers", container)+".defaults") == DefaultsDocker
-}
+func hasDockerDefaults(c containerView) bool { return c.Defaults() == DefaultsDocker }
 
 // usesDockerDefaults reports whether any container of a spec has Docker's defaults.
 func usesDockerDefaults(spec api.Fields) bool {
-	has := func(container string) bool { return hasDockerDefaults(spec, container) }
-	return mentions(spec, ".defaults") && slices.ContainsFunc(spec.Keys("spec.containers"), has)
+	has := func(container string) bool { return hasDockerDefaults(containersOf(spec).Get(container)) }
+	return mentions(spec, ".defaults") && slices.ContainsFunc(containersOf(spec).Keys(), has)
 }
 
-// derivedKept is the derived field of a pod that keeps the VOLUMEs of an image.
-const derivedKept = "keepsImageVolumes"
+// imageVolumesReads are the fields that the step image-volumes reads.
+type imageVolumesReads struct {
+	Machine string `path:"status.machine"`
+	forImageVolumes
+}
 
 // imageVolumes removes the directories for the VOLUMEs of a pod's images when the pod leaves its machine. The runtime
 // creates them with the containers. A stopped pod keeps them, because it keeps its storage.
 func imageVolumes() lifecycle.Step {
 	return lifecycle.Step{
 		Name:       StepImageVolumes,
-		If:         []string{derivedKept},
+		If:         codec.Paths[forImageVolumes](),
 		Requires:   []string{"admit"},
 		RequiredBy: []string{"storage"},
 		Where:      lifecycle.OnMachine,
-		Reads:      []string{"status.machine", derivedKept},
+		Reads:      codec.Paths[imageVolumesReads](),
 		Timeout:    10 * time.Minute,
 		Do: stephost.Do(func(context.Context, stephost.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
 			return lifecycle.Outputs{}, nil

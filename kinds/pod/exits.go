@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -51,11 +52,10 @@ func ExitMeaning(code int64) string {
 
 // mainContainers returns the containers without a role: those that have ended permanently, and those that run.
 func mainContainers(o *lifecycle.Object) (ended, running []string) {
-	status := o.Results["container"].Outputs
-	for _, name := range status.Keys("status.containers") {
+	for name, status := range reported(o).Containers().All() {
 		switch {
 		case roleOf(o.Fields, name) != "":
-		case status.Has(api.Child("status.containers", name) + ".exit"):
+		case status.HasExit():
 			ended = append(ended, name)
 		default:
 			running = append(running, name)
@@ -134,7 +134,7 @@ func changedStep(of lifecycle.Subject) string {
 func afterCrash(o *lifecycle.Object, code string) finding.Remedy {
 	logs := fmt.Sprintf("peer logs %s --previous", o.Key)
 	name := mostRestarted(o)
-	if name != "" && len(o.Fields.Keys("spec.containers")) > 1 {
+	if name != "" && containersOf(o.Fields).Len() > 1 {
 		logs += " -c " + name
 	}
 	if code == api.ContainerExited {
@@ -161,7 +161,7 @@ func afterEarlierAttempts(s *lifecycle.Scene, o *lifecycle.Object, f finding.Fin
 // restrictions returns the settings that take rights from a container, each as its field with the value.
 func restrictions(spec api.Fields, container string) (list []string) {
 	for _, name := range []string{"security.drop", "security.readonly", "user"} {
-		field := api.Child("spec.containers", container) + "." + name
+		field := containerPath(container) + "." + name
 		if value := spec[field]; value != "" && value != "false" && value != "[]" {
 			list = append(list, field+": "+value)
 		}
@@ -172,7 +172,7 @@ func restrictions(spec api.Fields, container string) (list []string) {
 // afterProbe returns the remedy for a failing probe. It suits the first container that has such a probe.
 func afterProbe(o *lifecycle.Object, probe, logs string) finding.Remedy {
 	text := "Read the container's output with %s"
-	for _, name := range o.Fields.Keys("spec.containers") {
+	for _, name := range containersOf(o.Fields).Keys() {
 		all := Probes(o.Fields, name)
 		i := slices.IndexFunc(all, func(p Probe) bool { return p.Name == probe })
 		if i < 0 {
@@ -205,7 +205,7 @@ const slowStop = 10 * time.Second
 // awaitsOldContainers reports whether the step that replaces a pod's containers probably waits for the old ones to exit.
 func awaitsOldContainers(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState) bool {
 	o := of.Object
-	if step.Step != "container" || o.Fields.Duration("spec.stop.grace") <= slowStop || !step.Result.Outputs.Bool("status.running") {
+	if step.Step != "container" || fields.PodSpec(o.Fields).Stop().Grace() <= slowStop || !fields.PodStatus(step.Result.Outputs).Running() {
 		return false
 	}
 	if step.Result.Failures > 0 { // an attempt ends before a long grace does

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -17,7 +18,7 @@ func explainer() lifecycle.Explainer {
 			staleDocs, exitDocs, sleepDocs, loopbackDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
 		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {
-			if !of.Object.Results["container"].Outputs.Bool("status.running") {
+			if !reported(of.Object).Running() {
 				return nil
 			}
 			return Describe(s, of.Object.Fields, []*lifecycle.Object{of.Object})
@@ -81,9 +82,10 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	switch step.Code {
 	case api.NoMachineFits, api.NoMemoryCgroup:
-		if refusals, fits := refusalsOf(s.Cluster, o); !fits && !o.Derived.Has("home.machine") {
+		hasHome := derivedOf[forSchedule](o).Home.Machine.Present
+		if refusals, fits := refusalsOf(s.Cluster, o); !fits && !hasHome {
 			f.Remedy = makeRoom(refusals)
-		} else if step.Code == api.NoMachineFits && o.Derived.Has("home.machine") {
+		} else if step.Code == api.NoMachineFits && hasHome {
 			f.Remedy = finding.Advise("%s.", crowdedRemedy)
 		}
 	case api.NoMachineAllowed:
@@ -103,7 +105,7 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 	case api.ReadinessFailed:
 		f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	case api.VolumesElsewhere:
-		if home := o.Derived.String("home.machine"); home != "" && s.Cluster.Member(home).Alive {
+		if home := text(string(derivedOf[forSchedule](o).Home.Machine.Value)); home != "" && s.Cluster.Member(home).Alive {
 			f.Remedy = besideVolumes(s, o)
 		} else {
 			f.Because = firstHeldUp(s, volumeKeys(o))
@@ -112,7 +114,7 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 		f.Because, _ = s.Parse(WaitsFor(o.Status()))
 		if meant, ok := sibling(o.Key, WaitsFor(o.Status()), f.Because); ok && firstMissing(s, []api.Key{meant}) != meant {
 			f.Remedy = finding.Advise("%s is in the namespace default. If you mean %s, write that in full.", f.Because, meant)
-		} else if other, ok := s.Cluster.Object(f.Because); ok && other.Fields.Bool("spec.manual") {
+		} else if other, ok := s.Cluster.Object(f.Because); ok && fields.JobSpec(other.Fields).Manual() {
 			f.Remedy = finding.Run("That job runs only when a person starts it, with %s.", "peer job run "+f.Because.String())
 		}
 	case api.ValueMissing:
@@ -139,8 +141,8 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 // memoryLimits returns a sentence with the memory limits of a pod's containers after a space, or "" if they have none.
 func memoryLimits(spec api.Fields) string {
 	var limits []string
-	for _, name := range spec.Keys("spec.containers") {
-		if limit := spec.Bytes(api.Child("spec.containers", name) + ".resources.memory"); limit > 0 {
+	for name, c := range containersOf(spec).All() {
+		if limit := c.Resources().Memory(); limit > 0 {
 			limits = append(limits, fmt.Sprintf("%s for %s", api.FormatBytes(limit), name))
 		}
 	}
@@ -166,7 +168,7 @@ func volumesMayFailOver(c lifecycle.Cluster, o *lifecycle.Object) bool {
 // whileSilent adds what happens to a pod whose machine is silent.
 func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) finding.Finding {
 	spec, machine := of.Object.Fields, of.Eval.Silent
-	grace := spec.Duration("spec.grace")
+	grace := fields.PodSpec(spec).Grace()
 	agree, voters := s.Votes(machine)
 
 	switch {
@@ -187,7 +189,7 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	case agree <= voters/2:
 		f.Sentence += fmt.Sprintf("; only %d of %d voters agree that it is silent, and moving its pods needs a majority", agree, voters)
 		f.Remedy = finding.ForCode(api.NoMajority)
-	case spec.String("spec.onLoss") == LossFailover:
+	case fields.PodSpec(spec).OnLoss() == LossFailover:
 		f.Sentence, f.Remedy = f.Sentence+"; it will run elsewhere as soon as its lease there expires", finding.Remedy{}
 	default:
 		f.Sentence, f.Remedy = f.Sentence+"; it is being replaced", finding.Remedy{}
@@ -235,8 +237,8 @@ func withSilentHolders(s *lifecycle.Scene, o *lifecycle.Object, f finding.Findin
 		}
 	}
 
-	fromRegistry := slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
-		return !strings.HasPrefix(o.Fields.String(api.Child("spec.containers", name)+".image"), "localhost/")
+	fromRegistry := slices.ContainsFunc(containersOf(o.Fields).Keys(), func(name string) bool {
+		return !strings.HasPrefix(containersOf(o.Fields).Get(name).Image(), "localhost/")
 	})
 	if len(silent) == 0 && len(machines) > 1 && !fromRegistry {
 		f.Remedy.Text = "No other machine has that image either. " + f.Remedy.Text
@@ -250,14 +252,7 @@ func withSilentHolders(s *lifecycle.Scene, o *lifecycle.Object, f finding.Findin
 }
 
 // sources returns the configs and secrets that a pod uses.
-func sources(o *lifecycle.Object) (keys []api.Key) {
-	for _, container := range o.Fields.Keys("spec.containers") {
-		for _, u := range usesOf(o.Fields, container) {
-			keys = append(keys, u.key(o.Key.Namespace))
-		}
-	}
-	return keys
-}
+func sources(o *lifecycle.Object) []api.Key { return Sources(o.Key.Namespace, o.Fields) }
 
 func volumeKeys(o *lifecycle.Object) (keys []api.Key) {
 	for _, need := range Volumes(o.Key, o.Fields) {

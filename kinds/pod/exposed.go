@@ -3,6 +3,7 @@ package pod
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/kinds/internal/fields"
 )
 
 const (
@@ -19,40 +20,41 @@ const (
 	fieldExposed = "status.loops." + LoopContainer + ".exposed"
 )
 
-func imagePort(f api.Fields, container string) string {
-	return f.String(api.Child("spec.containers", container) + ".imagePort")
-}
-
-// reportExposed adds the ports of the images of the containers that ask for one.
-func reportExposed(ctx context.Context, h stephost.Host, f api.Fields, statuses []host.ContainerStatus, out lifecycle.Outputs) error {
-	for _, s := range statuses {
-		if s.Exited || imagePort(f, s.Name) == "" {
+// exposedPorts returns the ports of the images of the running containers that ask for one.
+func exposedPorts(ctx context.Context, h stephost.Host, spec fields.PodSpec, running []host.ContainerStatus) (map[string]int64, error) {
+	ports := map[string]int64{}
+	for _, s := range running {
+		if spec.Containers().Get(s.Name).ImagePort() == "" {
 			continue
 		}
 
 		d, err := h.Declared(ctx, s.ID)
 		if err != nil {
-			return fmt.Errorf("read the ports of the image of container %s: %w", s.Name, err)
+			return nil, fmt.Errorf("read the ports of the image of container %s: %w", s.Name, err)
 		}
-
-		var ports []int64
-		for text := range d.ExposedPorts { // the order has no effect
-			if port, err := strconv.ParseUint(strings.TrimSuffix(text, "/tcp"), 10, 16); err == nil && port > 0 {
-				ports = append(ports, int64(port))
-			}
-		}
-		if len(ports) > 0 {
-			out[api.Child(fieldExposed, s.Name)] = api.Int(slices.Min(ports))
+		if port := lowestTCPPort(slices.Collect(maps.Keys(d.ExposedPorts))); port != 0 {
+			ports[s.Name] = port
 		}
 	}
-	return nil
+	return ports, nil
+}
+
+// lowestTCPPort returns the lowest TCP port of an image's EXPOSE, or 0.
+func lowestTCPPort(exposed []string) (lowest int64) {
+	for _, text := range exposed {
+		port, err := strconv.ParseUint(strings.TrimSuffix(text, "/tcp"), 10, 16)
+		if err == nil && port > 0 && (lowest == 0 || int64(port) < lowest) {
+			lowest = int64(port)
+		}
+	}
+	return lowest
 }
 
 // servedPorts returns the ports of [Ports], and those that come from the pod's images.
 func servedPorts(f, status api.Fields) map[string]uint16 {
 	all := Ports(f)
 	for _, container := range status.Keys(fieldExposed) {
-		if name := imagePort(f, container); name != "" && all[name] == 0 {
+		if name := containersOf(f).Get(container).ImagePort(); name != "" && all[name] == 0 {
 			all[name] = uint16(status.Int(api.Child(fieldExposed, container)))
 		}
 	}
@@ -61,8 +63,8 @@ func servedPorts(f, status api.Fields) map[string]uint16 {
 
 // unexposed returns a notice if a running container asks for its image's port, and the image has none.
 func unexposed(f, status api.Fields, container string) (notices []string) {
-	runs := status.Has(api.Child("status.containers", container) + ".pid")
-	if runs && imagePort(f, container) != "" && !status.Has(api.Child(fieldExposed, container)) {
+	runs := containerStatuses(status).Get(container).HasPID()
+	if runs && containersOf(f).Get(container).ImagePort() != "" && !status.Has(api.Child(fieldExposed, container)) {
 		return []string{fmt.Sprintf("the image of container %s exposes no TCP port; name the port on which it listens", container)}
 	}
 	return nil

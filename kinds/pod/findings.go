@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -87,7 +88,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	if of.Works() {
 		list = append(list, lingering(s, o)...)
 	}
-	if of.Works() && o.Results["container"].Outputs.Bool("status.running") {
+	if of.Works() && reported(o).Running() {
 		list = slices.Concat(list, restarts(s, o), lostReadiness(s, o), requirementsDown(s, o), staleValues(s, o))
 	}
 	return list
@@ -107,18 +108,17 @@ func notices(o *lifecycle.Object) (list []finding.Finding) {
 	add(imageStale, StaleImages(o.Results["image"].Outputs)...)
 
 	status := o.Results["container"].Outputs
-	for _, name := range status.Keys("status.containers") {
-		at := api.Child("status.containers", name)
-		if paths := status.Strings(at + ".unmounted"); len(paths) > 0 {
+	for name, c := range containerStatuses(status).All() {
+		if paths := c.Unmounted(); len(paths) > 0 {
 			when := "at each restart"
-			if hasDockerDefaults(o.Fields, name) {
+			if hasDockerDefaults(containersOf(o.Fields).Get(name)) {
 				when = "when the pod moves or is replaced"
 			}
 			add(dataWithoutVolume, fmt.Sprintf("the image of container %s keeps data in %q, which is lost %s; "+
 				"save it with `peer cp`, and mount a volume there", name, paths, when))
 		}
 		add(noPortExposed, unexposed(o.Fields, status, name)...)
-		if status.Bool(at+".overDisk") && o.Fields.Has(FieldTicket) {
+		if c.OverDisk() && fields.PodSpec(o.Fields).Parent().HasTicket() {
 			add(exitReason(status, name))
 		}
 	}
@@ -127,7 +127,6 @@ func notices(o *lifecycle.Object) (list []finding.Finding) {
 
 // restarts describes the container that was restarted most, with the pod's last failure if that is still known.
 func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
-	status := o.Results["container"].Outputs
 	name := mostRestarted(o)
 	count := restartsOf(o, name)
 	if count == 0 {
@@ -135,7 +134,7 @@ func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	}
 
 	f := finding.Finding{
-		Code: restarted, Severity: finding.Notice, Since: status.Time(api.Child("status.containers", name) + ".started"),
+		Code: restarted, Severity: finding.Notice, Since: reported(o).Containers().Get(name).Started(),
 		Figures:  map[string]string{"container": name, "restarts": strconv.FormatInt(count, 10)},
 		Sentence: fmt.Sprintf("%s: container %s was restarted", o.Key, name),
 		Remedy:   finding.Run("%s shows its output from before the restart.", fmt.Sprintf("peer logs %s -c %s --previous", o.Key, name)),
@@ -195,12 +194,12 @@ func lostReadiness(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 }
 
 func restartsOf(o *lifecycle.Object, container string) int64 {
-	return o.Results["container"].Outputs.Int(api.Child("status.containers", container) + ".restarts")
+	return reported(o).Containers().Get(container).Restarts()
 }
 
 // mostRestarted returns the container that was restarted most, or "" if none has started.
 func mostRestarted(o *lifecycle.Object) string {
-	names := o.Results["container"].Outputs.Keys("status.containers")
+	names := reported(o).Containers().Keys()
 	if len(names) == 0 {
 		return ""
 	}
@@ -210,7 +209,7 @@ func mostRestarted(o *lifecycle.Object) string {
 // hiddenNames reports the entries of extraHosts that have the name of an object in the pod's namespace.
 func hiddenNames(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
 	owner := Owner(o)
-	for _, name := range o.Fields.Keys("spec.extraHosts") {
+	for name, addresses := range fields.PodSpec(o.Fields).ExtraHosts().All() {
 		field := api.Child("spec.extraHosts", name)
 		for _, kind := range []string{"Service", "Deployment"} {
 			other, ok := s.Cluster.Object(api.Key{Kind: kind, Namespace: o.Key.Namespace, Name: name})
@@ -220,7 +219,7 @@ func hiddenNames(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 			list = append(list, finding.Finding{
 				Code: nameHidden, Severity: finding.Notice,
 				Sentence: fmt.Sprintf("%s: %s sends %s to %s, and not to %s",
-					owner, field, name, strings.Join(o.Fields.Strings(field), " and "), other.Key),
+					owner, field, name, strings.Join(addresses, " and "), other.Key),
 				Remedy: finding.Run("If that is out of date, remove it with %s.", "peer edit "+owner),
 			})
 			break

@@ -29,8 +29,8 @@ type Prober interface {
 
 // Generation identifies one run of a container. It changes with each start.
 func Generation(status api.Fields, container string) string {
-	at := api.Child("status.containers", container)
-	return generation(status.String(at+".id"), status.Int(at+".pid"))
+	c := containerStatuses(status).Get(container)
+	return generation(c.ID(), c.PID())
 }
 
 func generation(id string, pid int64) string { return fmt.Sprintf("%s %d", id, pid) }
@@ -51,8 +51,8 @@ func mentions(f api.Fields, part string) bool {
 
 // FailedExit returns a container that exited with a code other than 0 and is not restarted.
 func FailedExit(status api.Fields) (container string, code int64) {
-	for _, name := range status.Keys("status.containers") {
-		if code := status.Int(api.Child("status.containers", name) + ".exit"); code != 0 {
+	for name, c := range containerStatuses(status).All() {
+		if code := c.Exit(); code != 0 {
 			return name, code
 		}
 	}

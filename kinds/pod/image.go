@@ -10,7 +10,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -26,6 +28,33 @@ func StaleImages(status api.Fields) (list []string) {
 	return list
 }
 
+// imageReads are the fields that the step image reads.
+type imageReads struct {
+	// Spec has only the containers' image and refresh.
+	Spec fields.PodSpec
+	// Restart is the count of requested restarts.
+	Restart int64  `path:"lifecycle.restart"`
+	Machine string `path:"status.machine"`
+	forImage
+}
+
+// imageOutputs are the outputs of the step image. Each is by container.
+type imageOutputs struct {
+	// Digests are the images to run. In a plan, the digest of a tag that will be resolved is "".
+	Digests map[string]string `path:"status.images"`
+	// Resolved has the [resolution] of each digest, as text.
+	Resolved map[string]string `path:"status.resolved"`
+	// Stale has the registry's failure, if the machine's image is used because the tag could not be resolved again.
+	Stale map[string]string `path:"status.loops.image.stale"`
+	// History has the digests of earlier revisions; see [recordDigests].
+	History digests.Stored `path:"status.loops.image.digests"`
+}
+
+func (out *imageOutputs) add(s imageState, digest string) {
+	put(&out.Digests, s.Container, digest)
+	put(&out.Resolved, s.Container, s.Wanted.String())
+}
+
 // image makes the pod's images available on its machine.
 func image() lifecycle.Loop {
 	return lifecycle.Loop{
@@ -35,12 +64,10 @@ func image() lifecycle.Loop {
 			Name:     "image",
 			Requires: []string{"admit"},
 			Where:    lifecycle.OnMachine,
-			Reads: []string{
-				"status.machine", "spec.containers.*.image", "spec.containers.*.refresh", "lifecycle.restart", derivedRestored, derivedFollows,
-			},
-			Outputs: []string{"status.images", "status.resolved", digests.Path(LoopImage), fieldStale},
-			Do:      stephost.Do(pull),
-			Expect:  expectedImages,
+			Reads:    codec.Paths[imageReads]("spec.containers.*.image", "spec.containers.*.refresh"),
+			Outputs:  codec.Paths[imageOutputs](),
+			Do:       stephost.Do(pull),
+			Expect:   expectedImages,
 
 			Timeout:      10 * time.Minute,
 			UntilStalled: true,
@@ -51,38 +78,40 @@ func image() lifecycle.Loop {
 }
 
 func pull(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	out := lifecycle.Outputs{}
-	for _, name := range in.Fields.Keys("spec.containers") {
-		now := resolutionOf(in.Fields, name)
-		digest, stale, err := resolve(ctx, h, in, name, digestToKeep(ctx, h, in, name))
-		if err != nil {
-			return nil, pullFailure(now.image, err)
-		}
-		h.NoteImage(in.ID, name, now.String(), digest)
+	r, last := codec.Decode[imageReads](in.Fields), codec.Decode[imageOutputs](in.Previous)
+	states := imageStates(r, last)
 
-		out["status.images."+name], out["status.resolved."+name] = api.Str(digest), api.Str(now.String())
+	var out imageOutputs
+	for _, s := range states {
+		digest, stale, err := fetchImage(ctx, h, s.planPull(digestToKeep(ctx, h, in.ID, s)))
+		if err != nil {
+			return nil, pullFailure(s.Wanted.image, err)
+		}
+		h.NoteImage(in.ID, s.Container, s.Wanted.String(), digest)
+
+		out.add(s, digest)
 		if stale != "" {
-			out[api.Child(fieldStale, name)] = api.Str(fmt.Sprintf("%.500s", stale))
+			put(&out.Stale, s.Container, fmt.Sprintf("%.500s", stale))
 		}
 	}
 
-	recordDigests(in, out)
-	return out, nil
+	out.History = recordDigests(last.History, int64(in.Rev), r.Spec, states, out.Digests)
+	return codec.Encode(out), nil
 }
 
 // digestToKeep is like knownDigest, but also consults the machine's note. The last result may be lost while the container still
 // runs, or replaced by that of a machine that has resolved the tag during a partition.
-func digestToKeep(ctx context.Context, h stephost.Host, in lifecycle.Inputs, container string) string {
-	known := knownDigest(in, container)
-	if in.Fields.Has(api.Child(derivedRestored, container)) {
+func digestToKeep(ctx context.Context, h stephost.Host, podID string, s imageState) string {
+	known := s.knownDigest()
+	if s.Restored != "" {
 		return known
 	}
 
-	noted := h.NotedImage(in.ID, container, resolutionOf(in.Fields, container).String())
+	noted := h.NotedImage(podID, s.Container, s.Wanted.String())
 	if known == "" || noted == "" || known == noted {
 		return cmp.Or(known, noted)
 	}
-	if h.HasContainer(ctx, in.ID, container) {
+	if h.HasContainer(ctx, podID, s.Container) {
 		return noted
 	}
 	return known
@@ -90,17 +119,16 @@ func digestToKeep(ctx context.Context, h stephost.Host, in lifecycle.Inputs, con
 
 // expectedImages returns the expected outputs of pull. A tag that is resolved again may mean another image.
 func expectedImages(in lifecycle.Inputs) lifecycle.Outputs {
-	out := lifecycle.Outputs{}
-	for _, name := range in.Fields.Keys("spec.containers") {
-		now, digest := resolutionOf(in.Fields, name), knownDigest(in, name)
-		if strings.Contains(now.image, "@") && now.image == lastResolution(in.Previous, name).image {
-			digest = in.Previous.String("status.images." + name)
-		}
-		out["status.images."+name], out["status.resolved."+name] = api.Str(digest), api.Str(now.String())
+	r, last := codec.Decode[imageReads](in.Fields), codec.Decode[imageOutputs](in.Previous)
+	states := imageStates(r, last)
+
+	var out imageOutputs
+	for _, s := range states {
+		out.add(s, s.expectedDigest())
 	}
 
-	recordDigests(in, out)
-	return out
+	out.History = recordDigests(last.History, int64(in.Rev), r.Spec, states, out.Digests)
+	return codec.Encode(out)
 }
 
 // pullFailure shortens the backoff of a failure that has cost no request to a registry.
@@ -113,22 +141,11 @@ func pullFailure(ref string, err error) error {
 	return err
 }
 
-// resolve makes a container's image available, and returns its digest. Unless one is known, it resolves the tag. stale is as
-// for [host.Refresher].
-func resolve(ctx context.Context, h stephost.Host, in lifecycle.Inputs, container, known string) (digest, stale string, err error) {
-	now, before := resolutionOf(in.Fields, container), lastResolution(in.Previous, container)
-	renew := now.image == before.image || now.refresh != "" // with a refresh, even a new pod doesn't trust the machine's tag
-
-	switch {
-	case known != "" && !strings.Contains(now.image, "@"):
-		if now.source() == before.source() && known == in.Previous.String(api.Child("status.images", container)) {
-			stale = in.Previous.String(api.Child(fieldStale, container))
-		}
-		digest, err = h.Images().Ensure(ctx, now.image+"@"+known)
-	case renew:
-		return h.Refresh(ctx, now.image)
-	default:
-		digest, err = h.Images().Ensure(ctx, now.image)
+// fetchImage makes an image available, and returns its digest. stale is as for [host.Refresher].
+func fetchImage(ctx context.Context, h stephost.Host, p pullPlan) (digest, stale string, err error) {
+	if p.AskRegistry {
+		return h.Refresh(ctx, p.Ref)
 	}
-	return digest, stale, err
+	digest, err = h.Images().Ensure(ctx, p.Ref)
+	return digest, p.Stale, err
 }

@@ -12,8 +12,8 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/netstack"
 )
 
@@ -98,7 +98,7 @@ func matching(name string, pattern func() *regexp.Regexp, remedy string) api.Key
 }
 
 func shares(f api.Fields, namespace string) bool {
-	return slices.Contains(f.Strings("spec.host"), namespace)
+	return slices.Contains(fields.PodSpec(f).Host(), namespace)
 }
 
 // isAddress reports whether a text is an IP address that can stand in a line of /etc/hosts. The parser takes any text as a zone.
@@ -177,28 +177,28 @@ func parseUlimit(text string) (limits [2]uint64, ok bool) {
 	return limits, limits[0] <= limits[1]
 }
 
-func isolation(f api.Fields, container string) host.Isolation {
-	at := api.Child("spec.containers", container) + "."
+func isolation(spec fields.PodSpec, container string) host.Isolation {
+	f, c := api.Fields(spec), spec.Containers().Get(container)
+	security := c.Security()
 	i := host.Isolation{
-		Add: f.Strings(at + "security.add"), Drop: f.Strings(at + "security.drop"), Privileged: f.Bool(at + "security.privileged"),
-		AnySyscall: f.Bool(at + "security.anySyscall"), Setuid: f.Bool(at + "security.setuid"), ReadOnly: f.Bool(at + "security.readonly"),
-		HostNetwork: shares(f, "network"), HostPID: shares(f, "pid"), Groups: f.Strings(at + "groups"),
-		Reaper: f.Bool(at + "reaper"), Stdin: f.String(at + "stdin"),
-		NoNetwork: f.Bool(at + "security.noNetwork"), DockerDefaults: hasDockerDefaults(f, container),
-		Devices: devicesOf(f, container), CDI: f.Strings(at + "cdi"),
+		Add: security.Add(), Drop: security.Drop(), Privileged: security.Privileged(), AnySyscall: security.AnySyscall(),
+		Setuid: security.Setuid(), ReadOnly: security.Readonly(), NoNetwork: security.NoNetwork(),
+		HostNetwork: shares(f, "network"), HostPID: shares(f, "pid"), Groups: c.Groups(),
+		Reaper: c.Reaper(), Stdin: c.Stdin(), DockerDefaults: hasDockerDefaults(c),
+		Devices: devicesOf(f, container), CDI: c.CDI(),
 	}
-	for _, name := range f.Keys("spec.sysctls") {
-		put(&i.Sysctls, name, f.String(api.Child("spec.sysctls", name)))
+	for name, value := range spec.Sysctls().All() {
+		put(&i.Sysctls, name, value)
 	}
-	for _, name := range f.Keys(at + "ulimits") {
-		limits, _ := parseUlimit(f.String(at + "ulimits." + name))
+	for name, text := range c.Ulimits().All() {
+		limits, _ := parseUlimit(text)
 		put(&i.Ulimits, name, limits)
 	}
-	for _, name := range f.Keys(at + "mounts") {
-		if mount := at + "mounts." + name; f.Has(mount + ".tmpfs") {
-			put(&i.Tmpfs, f.String(mount+".path"), f.Bytes(mount+".tmpfs"))
-			if options := f.Strings(mount + ".options"); len(options) > 0 {
-				put(&i.TmpfsOptions, f.String(mount+".path"), options)
+	for _, m := range c.Mounts().All() {
+		if m.HasTmpfs() {
+			put(&i.Tmpfs, m.Path(), m.Tmpfs())
+			if options := m.Options(); len(options) > 0 {
+				put(&i.TmpfsOptions, m.Path(), options)
 			}
 		}
 	}
@@ -214,31 +214,31 @@ func put[V any](m *map[string]V, key string, value V) {
 }
 
 // hostsFile returns the content of /etc/hosts, or "" for the default. With the machine's names, it returns the lines to add.
-func hostsFile(f api.Fields, pod string, machine netip.Addr) (text string) {
-	switch name := ownNames(f); {
-	case f.Has(alias.Field):
-		text = fmt.Sprintln(f.String(alias.Field), cmp.Or(name, pod))
+func hostsFile(r containerReads, pod string, machine netip.Addr) (text string) {
+	switch name := ownNames(r.Spec); {
+	case r.Alias.Present:
+		text = fmt.Sprintln(r.Alias.Value, cmp.Or(name, pod))
 		machine = netstack.MachineIPv4 // where host ports and programs without IPv6 answer
-	case name != "" && shares(f, "network"):
+	case name != "" && shares(api.Fields(r.Spec), "network"):
 		text = "127.0.1.1 " + name + "\n"
 	case name != "":
 		text = fmt.Sprintln(netstack.SelfIPv4, name)
 	}
-	for _, name := range f.Keys("spec.extraHosts") {
-		for _, address := range f.Strings(api.Child("spec.extraHosts", name)) {
+	for name, addresses := range r.Spec.ExtraHosts().All() {
+		for _, address := range addresses {
 			text += fmt.Sprintln(strings.Replace(address, "machine", machine.String(), 1), name)
 		}
 	}
-	if text == "" || f.Bool(FieldMachineNames) {
+	if text == "" || r.Spec.MachineNames() {
 		return text
 	}
 	return "127.0.0.1 localhost\n::1 localhost\n" + text
 }
 
 // ownNames returns the host name of a spec for /etc/hosts. With Docker's defaults, its first label follows.
-func ownNames(f api.Fields) string {
-	name := f.String("spec.hostname")
-	if first, _, dotted := strings.Cut(name, "."); dotted && usesDockerDefaults(f) {
+func ownNames(spec fields.PodSpec) string {
+	name := spec.Hostname()
+	if first, _, dotted := strings.Cut(name, "."); dotted && usesDockerDefaults(api.Fields(spec)) {
 		return name + " " + first
 	}
 	return name

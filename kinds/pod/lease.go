@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -18,8 +19,8 @@ const FenceVariable = "STARLING_FENCE"
 
 // hold returns the fencing number for the pod's containers, and guards them. If the pod needs no
 // lease, hold returns "" and removes the guard that it may have from before.
-func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (string, error) {
-	if in.Fields.String("spec.onLoss") != LossFailover && len(Leases(in.Fields)) == 0 {
+func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) (string, error) {
+	if r.Spec.OnLoss() != LossFailover && len(r.Leases) == 0 {
 		return "", h.Leases().Drop(in.ID)
 	}
 	if !h.Has(stephost.Leases) {
@@ -35,7 +36,7 @@ func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (string, er
 // MayInherit reports whether an object is a pod with a lease of its own, which a machine is likely to take from a silent one.
 func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
 	r := o.Results["container"]
-	if !r.Outputs.Has("status.fence") || o.Deleted || WaitsForMachine(o.Fields) || c.Member(r.Executor).Alive {
+	if !reported(o).HasFence() || o.Deleted || WaitsForMachine(o.Fields) || c.Member(r.Executor).Alive {
 		return false
 	}
 	return machineOf(o) == machine || placeAgain(c, o).Machine == machine
@@ -44,8 +45,8 @@ func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
 // Leases returns the fencing numbers of the leases of a pod's volumes, by ID.
 func Leases(status api.Fields) map[string]uint64 {
 	fences := map[string]uint64{}
-	for _, id := range status.Keys("status.leases") {
-		fences[id] = uint64(status.Int(api.Child("status.leases", id)))
+	for id, fence := range fields.PodStatus(status).Leases().All() {
+		fences[id] = uint64(fence)
 	}
 	return fences
 }
@@ -60,31 +61,7 @@ const ExitUnknown = -1
 func TicketID(podID string) string { return podID + "-ticket" }
 
 // setting identifies the machine and the data with which a pod runs. If that changes, its containers would start again.
-// The prefix tells a machine from an earlier one of its name.
+// The prefix tells a machine from an earlier one of its name. The hash is stored, so it has to stay one of the flat fields.
 func setting(h stephost.Host, reads api.Fields) string {
-	return api.Str(config.Version(fmt.Sprint(h.Facts().OwnPrefix(), reads.Sub("status.volumes"), reads.Sub("status.leases"))))
-}
-
-// redeem waits for the pod's ticket, if it needs one. It returns the outputs for a pod that must not start. The voters
-// forget old tickets, so a start that the log knows counts first.
-func redeem(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if !in.Fields.Has(FieldTicket) || !h.Has(stephost.Leases) {
-		return nil, nil
-	}
-	changed := len(in.Previous) > 0 && in.Previous["status.setting"] != setting(h, in.Fields)
-	if in.Done && !changed {
-		return nil, nil
-	}
-	if changed {
-		if err := stop(ctx, h, in); err != nil || allExited(in.Fields, in.Previous) {
-			return in.Previous, err
-		}
-	} else if l, err := h.Leases().Await(ctx, TicketID(in.ID)); err != nil || !l.Taken {
-		return nil, err
-	}
-	out := lifecycle.Outputs{"status.running": "false"}
-	for _, name := range in.Fields.Keys("spec.containers") {
-		out[api.Child("status.containers", name)+".exit"] = api.Int(ExitUnknown)
-	}
-	return out, nil
+	return config.Version(fmt.Sprint(h.Facts().OwnPrefix(), reads.Sub("status.volumes"), reads.Sub("status.leases")))
 }

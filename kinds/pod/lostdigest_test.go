@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -14,7 +15,7 @@ func TestTheRemedyForALostDigestResolvesTheTagAgain(t *testing.T) {
 		want    string
 	}{
 		{"localhost/a:1", nil, "peer restart pod/a"},
-		{"localhost/a:1", api.Fields{derivedRestored + ".app": `"sha256:1"`}, "peer edit pod/a"},
+		{"localhost/a:1", codec.Encode(forImage{RestoredDigests: map[string]string{"app": "sha256:1"}}), "peer edit pod/a"},
 		{"localhost/a:1@sha256:1", nil, ""},
 	} {
 		o := &lifecycle.Object{

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/netstack"
 )
 
@@ -145,28 +146,26 @@ func nextHopRule(f api.Fields, at, link string, to netip.Prefix, add api.Report)
 // Interfaces returns the additional links of a pod's spec with their routes, sorted by name. It
 // omits invalid values, since the spec has been validated.
 func Interfaces(f api.Fields) (list []netstack.Interface) {
-	for _, name := range f.Keys("spec.network.interfaces") {
-		at := api.Child("spec.network.interfaces", name)
-		i := netstack.Interface{Name: name, Attach: f.String(at + ".attach"), MTU: int(f.Int(at + ".mtu"))}
-		for _, s := range f.Strings(at + ".addresses") {
+	network := fields.PodSpec(f).Network()
+	for name, link := range network.Interfaces().All() {
+		i := netstack.Interface{Name: name, Attach: link.Attach(), MTU: int(link.MTU()), Routes: routesBy(network, name)}
+		for _, s := range link.Addresses() {
 			if p, err := netip.ParsePrefix(s); err == nil {
 				i.Addresses = append(i.Addresses, p)
 			}
 		}
-		i.Routes = routesBy(f, name)
 		list = append(list, i)
 	}
 	return list
 }
 
-func routesBy(f api.Fields, link string) (list []netstack.Route) {
-	for _, name := range f.Keys("spec.network.routes") {
-		at := api.Child("spec.network.routes", name)
-		to, err := netip.ParsePrefix(f.String(at + ".to"))
-		if err != nil || f.String(at+".interface") != link {
+func routesBy(network fields.PodSpecNetwork, link string) (list []netstack.Route) {
+	for _, route := range network.Routes().All() {
+		to, err := netip.ParsePrefix(route.To())
+		if err != nil || route.Interface() != link {
 			continue
 		}
-		via, _ := netip.ParseAddr(f.String(at + ".via")) // the zero Addr if there is no next hop
+		via, _ := netip.ParseAddr(route.Via()) // the zero Addr if there is no next hop
 		list = append(list, netstack.Route{Prefix: to, Via: via})
 	}
 	return list

@@ -2,16 +2,41 @@ package pod
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/stepview"
-	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
 )
+
+// objectsReads are the fields that the step objects reads.
+type objectsReads struct {
+	// Spec has only dependsOn, bindsTo and whenStarted.
+	Spec    fields.PodSpec
+	Restore workload.Restore
+}
+
+// objectsOutputs are the outputs of the step objects.
+type objectsOutputs struct {
+	Objects objectsStatus `path:"status.objects"`
+}
+
+// objectsStatus is the state of a pod's requirements.
+type objectsStatus struct {
+	// Met is true once all are met. It is cleared when the pod stops, so that each start checks them again.
+	Met bool `path:"met"`
+	// Waits is the key of the first one that is not met.
+	Waits string `path:"waits"`
+}
+
+func (s objectsStatus) outputs() lifecycle.Outputs { return codec.Encode(objectsOutputs{s}) }
 
 // objects delays a pod's containers until the other objects that it requires are up. This is
 // checked only at the start: running containers are not stopped if a required object goes down. A
@@ -24,9 +49,9 @@ func objects() lifecycle.Loop {
 			If:         []string{dependsOn, bindsTo},
 			RequiredBy: []string{"container"},
 			Where:      lifecycle.OnExecutor,
-			Reads:      []string{dependsOn, bindsTo, whenStarted, volume.DerivedRestore},
+			Reads:      codec.Paths[objectsReads](dependsOn, bindsTo, whenStarted),
 			Consults:   []string{ConsultsObjects},
-			Outputs:    []string{"status.objects"},
+			Outputs:    codec.Paths[objectsOutputs](),
 			Timeout:    5 * time.Second,
 			Decide:     required,
 		}},
@@ -37,66 +62,63 @@ func objects() lifecycle.Loop {
 const ConsultsObjects = "objects"
 
 const (
-	dependsOn    = "spec.dependsOn"
-	bindsTo      = "spec.bindsTo"
-	whenStarted  = "spec.whenStarted"
-	objectsWaits = "status.objects.waits"
+	dependsOn   = "spec.dependsOn"
+	bindsTo     = "spec.bindsTo"
+	whenStarted = "spec.whenStarted"
 )
 
 // Required returns the keys of the objects that an object requires, as written. They include those
 // that it is bound to.
 func Required(f api.Fields) []string {
-	return append(slices.Clone(f.Strings(bindsTo)), f.Strings(dependsOn)...)
+	return append(slices.Clone(Bound(f)), fields.PodSpec(f).DependsOn()...)
 }
 
 // Bound returns the keys of the objects that an object starts and stops with.
-func Bound(f api.Fields) []string { return f.Strings(bindsTo) }
+func Bound(f api.Fields) []string { return fields.PodSpec(f).BindsTo() }
 
 // Provides reports whether a required object is a pod itself, its parent, or a service that selects it.
 func Provides(p, object *lifecycle.Object) bool {
 	if object.Key.Kind != "Service" {
 		return object.Key == p.Key || object.Key.String() == Owner(p)
 	}
-	return object.Key.Namespace == p.Key.Namespace && service.Match(object.Fields.Map("spec.select"), p.Fields.Map("spec.labels"))
+	return object.Key.Namespace == p.Key.Namespace &&
+		service.Match(object.Fields.Map("spec.select"), maps.Collect(fields.PodSpec(p.Fields).Labels().All()))
 }
 
 // WaitsFor returns the key of the object that the step objects waits for, or "".
-func WaitsFor(status api.Fields) string { return status.String(objectsWaits) }
+func WaitsFor(status api.Fields) string { return fields.PodStatus(status).Objects().Waits() }
 
 // required decides whether all objects that the pod requires are up.
 func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if in.Fields.Has(volume.DerivedRestore) { // the step container has to run, and stop the pod
-		return met, nil
+	r := codec.Decode[objectsReads](in.Fields)
+	if r.Restore.Pending() { // the step container has to run, and stop the pod
+		return objectsStatus{Met: true}.outputs(), nil
 	}
 
 	others := stepview.Others(v)
 	for _, key := range Required(in.Fields) {
 		s := others.Standing(key)
-		if s.Up || hasStarted(v, in.Fields, key) {
+		if s.Up || hasStarted(v, r.Spec, key) {
 			continue
 		}
 		code, message := unmet(others, requirer(v, in.Key), key, s)
-		return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: lifecycle.Outputs{objectsWaits: api.Str(key)}}
+		return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: objectsStatus{Waits: key}.outputs()}
 	}
-	return met, nil
+	return objectsStatus{Met: true}.outputs(), nil
 }
 
 // hasStarted reports whether a required object runs, and that is enough.
-func hasStarted(v lifecycle.View, f api.Fields, key string) bool {
-	return slices.Contains(f.Strings(whenStarted), key) && stepview.Started(v, key)
+func hasStarted(v lifecycle.View, spec fields.PodSpec, key string) bool {
+	return slices.Contains(spec.WhenStarted(), key) && stepview.Started(v, key)
 }
 
 // requirer returns the object whose requirements a pod has, and that others may wait for: its parent, or else the pod.
 func requirer(v lifecycle.View, pod api.Key) string {
-	if o, ok := v.Cluster().Object(pod); ok && o.Fields.Has(fieldParent) {
-		return o.Fields.String(fieldParent)
+	if o, ok := v.Cluster().Object(pod); ok && fields.PodSpec(o.Fields).Parent().HasObject() {
+		return fields.PodSpec(o.Fields).Parent().Object()
 	}
 	return pod.String()
 }
-
-// met is the output while the requirements are met. It is cleared when the pod stops, so that each
-// start checks them again.
-var met = lifecycle.Outputs{"status.objects.met": "true"}
 
 func unmet(others lifecycle.Others, self, key string, s lifecycle.Standing) (code, message string) {
 	if !s.Exists {

@@ -1,8 +1,6 @@
 package pod
 
 import (
-	"cmp"
-
 	"starling.dev/starling/api"
 )
 
@@ -51,16 +49,10 @@ type VolumeMount struct {
 
 // WritableVolumes returns the mounts of volumes that a container may write to, without those that a config or secret fills.
 func WritableVolumes(pod api.Key, f api.Fields, container string) (list []VolumeMount) {
-	mounts := api.Child("spec.containers", container) + ".mounts"
-	for _, name := range f.Keys(mounts) {
-		at := api.Child(mounts, name)
-		if sourceOf(f, at) != "" || f.Has(at+".tmpfs") || f.Has(at+".machine") || f.Has(at+".share") || f.Bool(at+".readonly") {
-			continue
+	for name, m := range containersOf(f).Get(container).Mounts().All() {
+		if mountType(m) == MountVolume && mountSource(m) == "" && !m.Readonly() {
+			list = append(list, VolumeMount{Field: mountPath(container, name), Path: m.Path(), Volume: mountedVolume(pod, f, name, m)})
 		}
-
-		key := ownVolume(pod, f, name)
-		key.Name = cmp.Or(f.String(at+".volume"), key.Name)
-		list = append(list, VolumeMount{Field: at, Path: f.String(at + ".path"), Volume: key})
 	}
 	return list
 }

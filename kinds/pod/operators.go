@@ -10,12 +10,12 @@ import (
 
 // shellAdvice returns sentences and a space if the command of a container has an operator of the shell as an argument, or else "".
 func shellAdvice(spec api.Fields, container string) string {
-	at := api.Child("spec.containers", container)
 	operator := strayOperator(CommandWords(spec, container))
-	if operator == "" || !spec.Has(at+".command") { // the image's entrypoint may pass its arguments to a shell
+	if operator == "" || !containersOf(spec).Get(container).HasCommand() { // the image's entrypoint may pass its arguments to a shell
 		return ""
 	}
-	return fmt.Sprintf(`No shell reads %s.command, so its program gets %q as a plain argument. Write it as [sh, -c, "LINE"]. `, at, operator)
+	return fmt.Sprintf(`No shell reads %s.command, so its program gets %q as a plain argument. Write it as [sh, -c, "LINE"]. `,
+		containerPath(container), operator)
 }
 
 // strayOperator returns the first word of a command that only a shell would understand, or "".

@@ -1,37 +1,29 @@
 package pod
 
 import (
-	"context"
 	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/kinds/internal/fields"
 )
 
-func roleOf(f api.Fields, container string) string {
-	return f.String(api.Child("spec.containers", container) + ".role")
-}
+func roleOf(f api.Fields, container string) string { return containersOf(f).Get(container).Role() }
 
 // Restart returns the restart policy of a container.
 func Restart(f api.Fields, container string) string {
-	switch role, policy := roleOf(f, container), f.String("spec.restart"); {
-	case role == host.RoleSidecar:
-		return host.RestartAlways
-	case role == host.RoleInit && policy != host.RestartNever:
-		return host.RestartOnFailure
-	default:
-		return policy
-	}
+	return restartPolicy(roleOf(f, container), fields.PodSpec(f).Restart())
 }
 
-// derivedAwaited is the group of derived fields that names the sidecars with a startup or readiness probe.
-const derivedAwaited = "awaited"
-
-// awaits reports whether the containers after a sidecar have to wait for its probes.
-func awaits(ctx context.Context, h stephost.Host, in lifecycle.Inputs, s host.ContainerStatus) bool {
-	return in.Fields.Has(api.Child(derivedAwaited, s.Name)) && !h.Passes(ctx, in.ID, s.Name, generation(s.ID, int64(s.PID)))
+// restartPolicy returns the restart policy of a container with a role, given that of its pod.
+func restartPolicy(role, ofPod string) string {
+	switch {
+	case role == host.RoleSidecar:
+		return host.RestartAlways
+	case role == host.RoleInit && ofPod != host.RestartNever:
+		return host.RestartOnFailure
+	}
+	return ofPod
 }
 
 // initializing returns the first init container that has not ended, or "".

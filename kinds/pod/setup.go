@@ -1,12 +1,14 @@
 package pod
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -73,31 +75,27 @@ type Variable struct {
 
 // SetupOf returns the setup of a pod's container.
 func SetupOf(o *lifecycle.Object, container string) Setup {
-	f, at := o.Fields, api.Child("spec.containers", container)
+	spec := fields.PodSpec(o.Fields)
+	c, values := spec.Containers().Get(container), fields.PodStatus(o.Results["data"].Outputs).Data().Get(container)
 	s := Setup{
-		ReadOnlyRoot: f.Bool(at + ".security.readonly"), HostNetwork: shares(f, "network"), Env: map[string]Variable{},
-		Data:       dataID(o.ID, o.Results["data"].Outputs, container),
-		HasCommand: f.Has(at + ".command"), HasArgs: f.Has(at + ".args"), ExtraHosts: map[string][]string{},
-		Nameservers: f.Strings("spec.network.nameservers"),
-		CommandLine: strings.Join(CommandWords(f, container), " "),
+		ReadOnlyRoot: c.Security().Readonly(), HostNetwork: shares(o.Fields, "network"), Env: map[string]Variable{},
+		Data:       host.DataID{PodID: o.ID, Container: container, Version: values.Fixed()},
+		HasCommand: c.HasCommand(), HasArgs: c.HasArgs(), CommandLine: strings.Join(CommandWords(o.Fields, container), " "),
+		ExtraHosts: maps.Collect(spec.ExtraHosts().All()), Nameservers: spec.Network().Nameservers(),
 	}
 
-	if how := onChange(f, container); how != ChangeRestart && how != ChangeNone {
+	if how := onChange(c); how != ChangeRestart && how != ChangeNone {
 		s.Signal = how
 	}
-	s.Others = slices.DeleteFunc(f.Keys("spec.containers"), func(name string) bool { return name == container })
-	s.OtherTmpfs = tmpfsPaths(f, s.Others)
-	for _, name := range f.Keys("spec.extraHosts") {
-		s.ExtraHosts[name] = f.Strings(api.Child("spec.extraHosts", name))
-	}
-	for _, name := range f.Keys(at + ".mounts") {
-		field := api.Child(at+".mounts", name)
+	s.Others = slices.DeleteFunc(spec.Containers().Keys(), func(name string) bool { return name == container })
+	s.OtherTmpfs = tmpfsPaths(spec, s.Others)
+	for name, m := range c.Mounts().All() {
 		s.Mounts = append(s.Mounts, Mount{
-			Field: field, Path: path.Clean(f.String(field + ".path")), Type: mountType(f, field), Name: name, File: f.String(field + ".file"),
-			Source: f.String(field + ".machine"), ReadOnly: f.Bool(field + ".readonly"), Secret: f.Has(field + ".secret"),
+			Field: mountPath(container, name), Path: path.Clean(m.Path()), Type: mountType(m), Name: name, File: m.File(),
+			Source: m.Machine(), ReadOnly: m.Readonly(), Secret: m.HasSecret(),
 		})
 	}
-	for name, text := range f.Map(at + ".env") {
+	for name, text := range c.Env().All() {
 		var v Variable
 		v.Text = expand(text, func(u use) string {
 			v.Sources = append(v.Sources, "the value "+u.name+" of "+u.key(o.Key.Namespace).String())
@@ -110,36 +108,38 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 
 // CommandWords returns the command and the arguments that a spec gives a container.
 func CommandWords(spec api.Fields, container string) []string {
-	at := api.Child("spec.containers", container)
-	return slices.Concat(spec.Strings(at+".command"), spec.Strings(at+".args"))
+	c := containersOf(spec).Get(container)
+	return slices.Concat(c.Command(), c.Args())
 }
 
-func tmpfsPaths(f api.Fields, containers []string) map[string]string {
+func tmpfsPaths(spec fields.PodSpec, containers []string) map[string]string {
 	paths := map[string]string{}
 	for _, container := range containers {
-		mounts := api.Child("spec.containers", container) + ".mounts"
-		for _, name := range f.Keys(mounts) {
-			if field := api.Child(mounts, name); f.Has(field + ".tmpfs") {
-				paths[path.Clean(f.String(field+".path"))] = container
+		for _, m := range spec.Containers().Get(container).Mounts().All() {
+			if m.HasTmpfs() {
+				paths[path.Clean(m.Path())] = container
 			}
 		}
 	}
 	return paths
 }
 
-func mountType(f api.Fields, mount string) MountType {
+func mountType(m mountView) MountType {
 	switch {
-	case f.Has(mount + ".tmpfs"):
+	case m.HasTmpfs():
 		return MountTmpfs
-	case f.Has(mount + ".machine"):
+	case m.HasMachine():
 		return MountMachine
-	case f.Has(mount + ".share"):
+	case m.HasShare():
 		return MountShare
-	case sourceOf(f, mount) != "" && !f.Has(mount+".volume"):
+	case hasOnlyValues(m):
 		return MountValues
 	}
 	return MountVolume
 }
+
+// hasOnlyValues reports whether a mount has a config or secret, and no volume that its files are copied to.
+func hasOnlyValues(m mountView) bool { return mountSource(m) != "" && !m.HasVolume() }
 
 // MountOf returns the innermost mount that has a file, or false if the file is in the container's root file system.
 func (s Setup) MountOf(file string) (found Mount, ok bool) {

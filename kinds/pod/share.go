@@ -17,6 +17,8 @@ import (
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -53,6 +55,22 @@ var shareGroups = []api.Group{
 	{Path: fieldShares + ".*.*", Key: api.KeyName},
 }
 
+// shareReads are the fields that the step shares reads.
+type shareReads struct {
+	// Spec has only the containers' mounts.
+	Spec fields.PodSpec
+	// Rerun is the count of requested restarts, as text for a hash.
+	Rerun        codec.Raw `path:"lifecycle.restart"`
+	Machine      string    `path:"status.machine"`
+	pinnedValues           // for the credentials
+}
+
+// shareOutputs are the outputs of the step shares.
+type shareOutputs struct {
+	// Shares has the IDs of the mounted shares, by container and mount.
+	Shares map[string]map[string]string `path:"status.loops.shares.mounted"`
+}
+
 // sharing mounts the shares. A later outage does not fail the step, since the pod's probes would no longer count; it is a finding.
 func sharing() lifecycle.Loop {
 	return lifecycle.Loop{
@@ -63,8 +81,8 @@ func sharing() lifecycle.Loop {
 			Requires:   []string{"admit", "values"},
 			RequiredBy: []string{"container"},
 			Where:      lifecycle.OnMachine,
-			Reads:      []string{"status.machine", derivedPins, "spec.containers.*.mounts", "lifecycle.restart"},
-			Outputs:    []string{fieldShares},
+			Reads:      codec.Paths[shareReads]("spec.containers.*.mounts"),
+			Outputs:    codec.Paths[shareOutputs](),
 			Timeout:    2 * time.Minute,
 			Every:      time.Minute, // somebody may unmount one
 			Retry:      lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
@@ -72,7 +90,9 @@ func sharing() lifecycle.Loop {
 			Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
 				return h.Shares().Prune(in.ID, nil)
 			}),
-			Expect: shareIDs,
+			Expect: func(in lifecycle.Inputs) lifecycle.Outputs {
+				return codec.Encode(shareIDs(codec.Decode[shareReads](in.Fields)))
+			},
 
 			FreshBackoff: true,
 		}},
@@ -82,16 +102,14 @@ func sharing() lifecycle.Loop {
 // sharedMount is a mount of a share.
 type sharedMount struct {
 	container, name string
-	// fields are those below the mount.
-	fields api.Fields
+	mountView
 }
 
-func sharedMounts(f api.Fields) (list []sharedMount) {
-	for _, container := range f.Keys("spec.containers") {
-		all := api.Child("spec.containers", container) + ".mounts"
-		for _, name := range f.Keys(all) {
-			if at := api.Child(all, name); f.Has(at + ".share") {
-				list = append(list, sharedMount{container, name, f.Sub(at)})
+func sharedMounts(spec fields.PodSpec) (list []sharedMount) {
+	for container, c := range spec.Containers().All() {
+		for name, m := range c.Mounts().All() {
+			if m.HasShare() {
+				list = append(list, sharedMount{container, name, m})
 			}
 		}
 	}
@@ -103,96 +121,100 @@ func Shares(f api.Fields) (urls []string) {
 	if !mentions(f, ".share") {
 		return nil
 	}
-	for _, m := range sharedMounts(f) {
-		urls = append(urls, m.fields.String("share"))
+	for _, m := range sharedMounts(fields.PodSpec(f)) {
+		urls = append(urls, m.Share())
 	}
 	return urls
 }
 
 // MountedShare returns the URL of a pod's mounted share with an ID, or "" if the pod has none.
 func MountedShare(o *lifecycle.Object, id string) string {
-	for _, m := range sharedMounts(o.Fields) {
-		if o.Results[StepShares].Outputs.String(m.output()) == id {
-			return m.fields.String("share")
+	ids := fields.PodStatus(o.Results[StepShares].Outputs).Loops().Shares().Mounted()
+	for _, m := range sharedMounts(fields.PodSpec(o.Fields)) {
+		if ids.Get(m.container).Get(m.name) == id {
+			return m.Share()
 		}
 	}
 	return ""
 }
 
-func (m sharedMount) output() string { return api.Child(api.Child(fieldShares, m.container), m.name) }
-
-// credentialUses returns the values that a mount with these fields needs to log in.
-func credentialUses(mount api.Fields) []use {
-	if !mount.Has("credentials") {
+// credentialUses returns the values that a mount needs to log in.
+func credentialUses(m mountView) []use {
+	if !m.HasCredentials() {
 		return nil
 	}
-	source := "secret/" + mount.String("credentials")
+	source := "secret/" + m.Credentials()
 	return []use{{source: source, name: ShareUser}, {source: source, name: SharePassword}}
 }
 
 // shareIDs returns the step's outputs. Equal mounts of two containers get one ID, and so one cache. A restart mounts again, which
 // cures a stale mount, and one whose server has another address now.
-func shareIDs(in lifecycle.Inputs) lifecycle.Outputs {
-	out := lifecycle.Outputs{}
-	for _, m := range sharedMounts(in.Fields) {
-		all := m.fields["share"] + m.fields["options"] + in.Fields["lifecycle.restart"]
-		for _, u := range credentialUses(m.fields) {
-			all += fmt.Sprint(u.versions(in.Fields.Strings(derivedPins)))
+func shareIDs(r shareReads) (out shareOutputs) {
+	for _, m := range sharedMounts(r.Spec) {
+		at := mountPath(m.container, m.name)
+		all := r.Spec[at+".share"] + r.Spec[at+".options"] + string(r.Rerun)
+		for _, u := range credentialUses(m.mountView) {
+			all += fmt.Sprint(u.versions(r.Pins.Strings()))
 		}
-		out[m.output()] = api.Str(config.Version(all))
+
+		if out.Shares[m.container] == nil {
+			put(&out.Shares, m.container, map[string]string{})
+		}
+		out.Shares[m.container][m.name] = config.Version(all)
 	}
 	return out
 }
 
 func mountShares(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	out := shareIDs(in)
-	for _, m := range sharedMounts(in.Fields) {
-		if err := mountShare(ctx, h, in, m, out.String(m.output())); err != nil {
+	r := codec.Decode[shareReads](in.Fields)
+	out := shareIDs(r)
+	for _, m := range sharedMounts(r.Spec) {
+		if err := mountShare(ctx, h, in, m.mountView, out.Shares[m.container][m.name], r.Pins.Strings()); err != nil {
 			// Running containers keep their mounts.
-			message := fmt.Sprintf("%s: %v", m.fields.String("share"), err)
+			message := fmt.Sprintf("%s: %v", m.Share(), err)
 			return nil, &lifecycle.Error{Code: api.ShareUnavailable, Message: message, Outputs: in.Previous}
 		}
 	}
-	return out, nil
+	return codec.Encode(out), nil
 }
 
-func mountShare(ctx context.Context, h stephost.Host, in lifecycle.Inputs, m sharedMount, id string) error {
-	if !h.Has(stephost.Shares) || (!h.Has(stephost.Data) && m.fields.Has("credentials")) {
+func mountShare(ctx context.Context, h stephost.Host, in lifecycle.Inputs, m mountView, id string, pins []string) error {
+	if !h.Has(stephost.Shares) || (!h.Has(stephost.Data) && m.HasCredentials()) {
 		return stephost.ErrNoShares
 	}
-	s, err := ParseShare(m.fields.String("share"))
+	s, err := ParseShare(m.Share())
 	if err != nil {
 		return err
 	}
 
 	values := map[string]string{}
-	for _, u := range credentialUses(m.fields) {
-		value, err := h.Values(ctx, u.key(in.Key.Namespace), u.versions(in.Fields.Strings(derivedPins)))
+	for _, u := range credentialUses(m) {
+		value, err := h.Values(ctx, u.key(in.Key.Namespace), u.versions(pins))
 		if err != nil {
 			return err
 		}
 		maps.Copy(values, value)
 	}
-	s.ID, s.Options, s.User, s.Password = id, m.fields.Strings("options"), values[ShareUser], values[SharePassword]
+	s.ID, s.Options, s.User, s.Password = id, m.Options(), values[ShareUser], values[SharePassword]
 	return h.Shares().Mount(ctx, in.ID, s)
 }
 
 // addShares adds the mounts of shares to the containers, and returns their IDs.
-func addShares(h stephost.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (ids []string, err error) {
-	for _, m := range sharedMounts(in.Fields) {
+func addShares(h stephost.Host, podID string, r containerReads, specs []host.ContainerSpec) (ids []string, err error) {
+	for _, m := range sharedMounts(r.Spec) {
 		if !h.Has(stephost.Shares) {
 			return nil, stephost.ErrNoShares
 		}
-		id := in.Fields.String(m.output())
-		dir, err := h.Shares().Dir(in.ID, id)
+		id := r.Shares[m.container][m.name]
+		dir, err := h.Shares().Dir(podID, id)
 		if err != nil {
-			return nil, &lifecycle.Error{Code: api.ShareUnavailable, Message: fmt.Sprintf("%s: %v", m.fields.String("share"), err)}
+			return nil, &lifecycle.Error{Code: api.ShareUnavailable, Message: fmt.Sprintf("%s: %v", m.Share(), err)}
 		}
 
 		c := &specs[slices.IndexFunc(specs, func(c host.ContainerSpec) bool { return c.Name == m.container })]
 		c.Mounts = append(c.Mounts, host.Mount{
-			Source: dir, Target: m.fields.String("path"), ReadOnly: m.fields.Bool("readonly"),
-			Foreign: true, NoExec: slices.Contains(m.fields.Strings("options"), "noexec"),
+			Source: dir, Target: m.Path(), ReadOnly: m.Readonly(),
+			Foreign: true, NoExec: slices.Contains(m.Options(), "noexec"),
 		})
 		sortMounts(c.Mounts)
 		ids = append(ids, id)
@@ -210,7 +232,7 @@ const (
 // unblockShares lets a pod's containers end although a file server is down, until stop is called. It spares the shares
 // that the pod goes on using.
 func unblockShares(h stephost.Host, in lifecycle.Inputs, spared []string) (stop func()) {
-	return h.Shares().Unblock(in.ID, spared, min(in.Fields.Duration("spec.stop.grace")+sharePatience, maxSharePatience))
+	return h.Shares().Unblock(in.ID, spared, min(fields.PodSpec(in.Fields).Stop().Grace()+sharePatience, maxSharePatience))
 }
 
 // ParseShare parses the URL of a share.

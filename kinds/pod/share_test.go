@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/kinds/internal/codec"
 )
 
 func sharedSpec(mount api.Fields) api.Fields {
@@ -52,8 +52,8 @@ func TestShareTiesAPodToNoMachineButTakesARight(t *testing.T) {
 func TestNewPasswordMountsAShareAgain(t *testing.T) {
 	idWith := func(version string) api.Fields {
 		f := sharedSpec(api.Fields{"share": `"smb://nas/media"`, "credentials": `"nas"`})
-		f[derivedPins] = api.List("secret/nas", "secret/nas:password@"+version, "secret/nas:username@1")
-		return shareIDs(lifecycle.Inputs{Fields: f})
+		f["pins"] = api.List("secret/nas", "secret/nas:password@"+version, "secret/nas:username@1")
+		return codec.Encode(shareIDs(codec.Decode[shareReads](f)))
 	}
 	if maps.Equal(idWith("1"), idWith("2")) {
 		t.Error("the share keeps its ID")

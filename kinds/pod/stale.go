@@ -31,14 +31,14 @@ func staleValues(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 		return nil
 	}
 
-	name, status := Owner(o), o.Results["container"].Outputs
-	for _, container := range o.Fields.Keys("spec.containers") {
-		started := status.Time(api.Child("status.containers", container) + ".started")
-		for _, u := range usesOf(o.Fields, container) {
+	name := Owner(o)
+	for container, c := range containersOf(o.Fields).All() {
+		started := reported(o).Containers().Get(container).Started()
+		for _, u := range usesIn(c) {
 			source := u.key(o.Key.Namespace)
 			_, changed := s.Edited(source, u.paths()...)
 			later := changed.After(started.Add(time.Second)) || changed.After(o.Results["container"].Finished) // started has no fraction
-			if later && onChange(o.Fields, container) == "none" {
+			if later && onChange(c) == ChangeNone {
 				list = append(list, finding.Finding{
 					Code: valueUnread, Severity: finding.Notice, Layer: finding.Evidence, Since: changed,
 					Sentence: fmt.Sprintf("%s changed after container %s of %s started, and onChange: none does not tell the program",
@@ -57,8 +57,8 @@ func literalReferences(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.
 		return nil
 	}
 
-	for _, container := range o.Fields.Keys("spec.containers") {
-		for _, u := range usesOf(o.Fields, container) {
+	for _, c := range containersOf(o.Fields).All() {
+		for _, u := range usesIn(c) {
 			key := u.key(o.Key.Namespace)
 			if source, ok := s.Cluster.Object(key); ok && u.mount != "" && !secret.Is(key) {
 				list = append(list, s.Once(mountedValue{key, u.name}, func() []finding.Finding { return referenceIn(source, u.name) })...)

@@ -3,9 +3,11 @@ package pod
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -15,9 +17,9 @@ import (
 func anySync(c lifecycle.Cluster, needs ...lifecycle.Need) bool {
 	return slices.ContainsFunc(needs, func(n lifecycle.Need) bool {
 		if o, ok := c.Object(n.Key); ok && !o.Deleted && n.Fields == nil {
-			return o.Fields.Bool("spec.sync")
+			return fields.VolumeSpec(o.Fields).Sync()
 		}
-		return n.Fields.Bool("spec.sync")
+		return fields.VolumeSpec(n.Fields).Sync()
 	})
 }
 
@@ -49,15 +51,15 @@ func SyncLacks(c lifecycle.Cluster, v volume.State, users []*lifecycle.Object) [
 
 // mismatchOf returns why the spec of a machine rules out some users, or "".
 func mismatchOf(m *lifecycle.Object, users []*lifecycle.Object) (why string) {
-	if m.Fields.String("lifecycle.target") == api.TargetDrained {
+	if fields.MachineLifecycle(m.Fields).Target() == api.TargetDrained {
 		return "is drained"
 	}
 
-	machine := sched.Machine{Name: m.Key.Name, Labels: m.Fields.Map("spec.labels")}
+	machine := sched.Machine{Name: m.Key.Name, Labels: maps.Collect(fields.MachineSpec(m.Fields).Labels().All())}
 	for _, u := range users {
 		var excluded map[string][]string
 		addExcluded(&excluded, u.Fields)
-		why = cmp.Or(why, machine.Mismatch(u.Fields.Map("spec.require"), excluded))
+		why = cmp.Or(why, machine.Mismatch(maps.Collect(fields.PodSpec(u.Fields).Require().All()), excluded))
 	}
 	return why
 }

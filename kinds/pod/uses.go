@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -65,7 +66,18 @@ func references(text string) (list []use) {
 	return list
 }
 
-// sourceOf returns the config or secret of the mount at a path, or "" for a volume.
+// mountSource returns the config or secret of a mount, or "" if it has none.
+func mountSource(m mountView) string {
+	switch {
+	case m.HasConfig():
+		return "config/" + m.Config()
+	case m.HasSecret():
+		return "secret/" + m.Secret()
+	}
+	return ""
+}
+
+// sourceOf is [mountSource] for validation, which names a mount by its path.
 func sourceOf(f api.Fields, mount string) string {
 	for _, kind := range []string{"config", "secret"} {
 		if f.Has(mount + "." + kind) {
@@ -75,24 +87,20 @@ func sourceOf(f api.Fields, mount string) string {
 	return ""
 }
 
-func onChange(f api.Fields, container string) string {
-	return cmp.Or(f.String(api.Child("spec.containers", container)+".onChange"), ChangeRestart)
-}
+func onChange(c containerView) string { return cmp.Or(c.OnChange(), ChangeRestart) }
 
-func usesOf(f api.Fields, container string) (list []use) {
-	at := api.Child("spec.containers", container)
-	for _, variable := range f.Keys(at + ".env") {
-		list = append(list, references(f.String(api.Child(at+".env", variable)))...)
+func usesOf(f api.Fields, container string) []use { return usesIn(containersOf(f).Get(container)) }
+
+func usesIn(c containerView) (list []use) {
+	for _, text := range c.Env().All() {
+		list = append(list, references(text)...)
 	}
-	for _, name := range f.Keys(at + ".mounts") {
-		mount := api.Child(at+".mounts", name)
-		if u := (use{source: sourceOf(f, mount), name: f.String(mount + ".file"), mount: name}); u.source != "" {
-			u.live = u.name == "" && onChange(f, container) != ChangeRestart && !f.Has(mount+".volume")
+	for name, m := range c.Mounts().All() {
+		if u := (use{source: mountSource(m), name: m.File(), mount: name}); u.source != "" {
+			u.live = u.name == "" && onChange(c) != ChangeRestart && !m.HasVolume()
 			list = append(list, u)
 		}
-		if f.Has(mount + ".credentials") {
-			list = append(list, credentialUses(f.Sub(mount))...)
-		}
+		list = append(list, credentialUses(m)...)
 	}
 	return list
 }
@@ -111,9 +119,7 @@ func mayUse(f api.Fields) bool {
 // Confidential reports whether a container of a pod gets a secret, or has got one before. The output of such a pod must be
 // masked or stay out of its status: it may contain a value, and nothing erases it there.
 func Confidential(f, status api.Fields) bool {
-	return status.Has("status.confidential") || mayUse(f) && slices.ContainsFunc(f.Keys("spec.containers"), func(container string) bool {
-		return slices.ContainsFunc(usesOf(f, container), func(u use) bool { return secret.Is(u.key("")) })
-	})
+	return fields.PodStatus(status).HasConfidential() || (mayUse(f) && slices.ContainsFunc(Sources("", f), secret.Is))
 }
 
 // SecretUse is one place where a container gets values of a secret.
@@ -127,10 +133,10 @@ type SecretUse struct {
 
 // SecretUses returns where the containers of a spec get secrets.
 func SecretUses(namespace string, f api.Fields) (list []SecretUse) {
-	for _, container := range f.Keys("spec.containers") {
-		for _, u := range usesOf(f, container) {
+	for _, c := range containersOf(f).All() {
+		for _, u := range usesIn(c) {
 			if key := u.key(namespace); secret.Is(key) {
-				unpacked := u.mount != "" && f.Bool(u.field(container, "unpack"))
+				unpacked := u.mount != "" && c.Mounts().Get(u.mount).Unpack()
 				list = append(list, SecretUse{Secret: key, Name: u.name, Unpacked: unpacked})
 			}
 		}
@@ -140,8 +146,8 @@ func SecretUses(namespace string, f api.Fields) (list []SecretUse) {
 
 // Sources implements [lifecycle.Kind.Sources] for every spec that has the fields of a pod.
 func Sources(namespace string, f api.Fields) (keys []api.Key) {
-	for _, container := range f.Keys("spec.containers") {
-		for _, u := range usesOf(f, container) {
+	for _, c := range containersOf(f).All() {
+		for _, u := range usesIn(c) {
 			keys = append(keys, u.key(namespace))
 		}
 	}
@@ -156,8 +162,8 @@ func Pins(namespace string, f api.Fields, v lifecycle.Cluster) string {
 	}
 	var pins []string
 	used := false
-	for _, container := range f.Keys("spec.containers") {
-		for _, u := range usesOf(f, container) {
+	for _, c := range containersOf(f).All() {
+		for _, u := range usesIn(c) {
 			used = true
 			o, ok := v.Object(u.key(namespace))
 			if !ok || o.Deleted {
@@ -195,11 +201,11 @@ func Effects(f api.Fields, source api.Key, changed func(name string) bool) (list
 	if !mayUse(f) {
 		return nil
 	}
-	for _, container := range f.Keys("spec.containers") {
-		uses := slices.DeleteFunc(usesOf(f, container), func(u use) bool {
+	for container, c := range containersOf(f).All() {
+		uses := slices.DeleteFunc(usesIn(c), func(u use) bool {
 			return u.key(source.Namespace) != source || u.name != "" && !changed(u.name)
 		})
-		switch how := onChange(f, container); {
+		switch how := onChange(c); {
 		case len(uses) == 0:
 		case slices.ContainsFunc(uses, func(u use) bool { return !u.live }):
 			list = append(list, "container "+container+" restarts")
@@ -219,10 +225,8 @@ var (
 
 // PlainPasswords returns the environment variables of a spec that seem to hold a password in clear text.
 func PlainPasswords(f api.Fields) (names []string) {
-	for _, container := range f.Keys("spec.containers") {
-		env := api.Child("spec.containers", container) + ".env"
-		for _, name := range f.Keys(env) {
-			value := f.String(api.Child(env, name))
+	for _, c := range containersOf(f).All() {
+		for name, value := range c.Env().All() {
 			looksSecret := IsSecretName(name) && !switchValue().MatchString(value) || passwordInURL().MatchString(value)
 			if looksSecret && !strings.Contains(value, "${secret/") {
 				names = append(names, name)

@@ -7,13 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -33,7 +32,7 @@ func HasVolumes(f api.Fields) bool {
 // ownVolume returns the key of a volume in a pod's spec.volumes. It leaves out the identity of the pod's parent, so
 // that a parent that is created again finds its data.
 func ownVolume(pod api.Key, f api.Fields, name string) api.Key {
-	if id := f.String("spec.parent.id"); id != "" {
+	if id := fields.PodSpec(f).Parent().ID(); id != "" {
 		if i := strings.LastIndex(pod.Name, "-"+id[:min(len(id), 6)]+"-"); i >= 0 {
 			pod.Name = pod.Name[:i] + pod.Name[i+1+min(len(id), 6):]
 		}
@@ -49,19 +48,19 @@ func Volumes(pod api.Key, f api.Fields) (list []lifecycle.Need) {
 	if !HasVolumes(f) {
 		return nil
 	}
-	for _, name := range f.Keys("spec.volumes") {
-		spec := api.Fields{volume.FieldOwner: api.Str(cmp.Or(f.String("spec.parent.object"), pod.String()))}
-		own := f.Sub(api.Child("spec.volumes", name))
-		if own.Int("copies") > 0 && f.String("spec.onLoss") == LossFailover {
+	user := fields.PodSpec(f)
+	for name, declared := range user.Volumes().All() {
+		spec := api.Fields{volume.FieldOwner: api.Str(cmp.Or(user.Parent().Object(), pod.String()))}
+		if declared.Copies() > 0 && user.OnLoss() == LossFailover {
 			spec["spec.onLoss"] = f["spec.onLoss"]
 		}
-		if own.Int("copies") > 0 && f.Has("spec.grace") {
+		if declared.Copies() > 0 && user.HasGrace() {
 			spec["spec.grace"] = f["spec.grace"]
 		}
-		for path, value := range own { // the order has no effect
+		for path, value := range f.Sub(api.Child("spec.volumes", name)) { // the order has no effect
 			spec["spec."+path] = value
 		}
-		list = append(list, lifecycle.Need{Key: ownVolume(pod, f, name), Fields: spec, Slot: int(f.Int("spec.parent.slot"))})
+		list = append(list, lifecycle.Need{Key: ownVolume(pod, f, name), Fields: spec, Slot: int(user.Parent().Slot())})
 	}
 	for _, path := range f.Paths() {
 		if strings.HasSuffix(path, ".volume") && strings.Contains(path, ".mounts.") {
@@ -73,98 +72,46 @@ func Volumes(pod api.Key, f api.Fields) (list []lifecycle.Need) {
 
 // Mounted returns the volumes of a pod's running containers. After an edit, the spec may name others.
 func Mounted(o *lifecycle.Object) (list []lifecycle.Need) {
-	for _, name := range o.Results["container"].Outputs.Strings("status.mounted") {
+	for _, name := range reported(o).Mounted() {
 		list = append(list, lifecycle.Need{Key: volume.Key(o.Key.Namespace, name)})
 	}
 	return list
 }
 
-// storage waits until the pod's machine holds its volumes.
-func storage() lifecycle.Loop {
-	return lifecycle.Loop{
-		Name: LoopVolume,
-		Steps: []lifecycle.Step{{
-			Name:      "storage",
-			Requires:  []string{"admit"},
-			AfterUndo: true,
-			Where:     lifecycle.OnMachine,
-			Reads:     []string{"status.machine", "volumes", "leases", "finished"},
-			Outputs:   []string{"status.volumes", "status.leases"},
-			Timeout:   time.Minute,
-			Decide:    awaitVolumes,
-			Expect:    versions,
-		}, imageVolumes()},
-	}
-}
-
-// LongestStopWait bounds the time for which the stop of a pod waits for other pods, whatever their graces are.
-const LongestStopWait = maintenance.LongestStopWait
-
-func awaitVolumes(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	for _, name := range in.Fields.Keys("volumes") {
-		if in.Fields[api.Child("volumes", name)+".machine"] != in.Fields["status.machine"] {
-			message := fmt.Sprintf("%s is not on %s yet", volume.Key(in.Key.Namespace, name), in.Fields.String("status.machine"))
-			return in.Previous, awaitStop(v, in.Key, message) // the volume moves after the stop on the old machine
-		}
-
-		old := api.Key{Kind: in.Key.Kind, Namespace: in.Key.Namespace, Name: in.Fields.String(api.Child("volumes", name) + ".leaving")}
-		if old.Name != "" {
-			return in.Previous, awaitStop(v, old, fmt.Sprintf("%s still uses %s, and has to stop first", old, volume.Key(old.Namespace, name)))
-		}
-	}
-	return versions(in), nil
-}
-
-// awaitStop returns a wait that counts as progress for as long as a pod may take to stop.
-func awaitStop(v lifecycle.View, pod api.Key, message string) *lifecycle.Pending {
-	wait := &lifecycle.Pending{Message: message}
-	if o, ok := peek(v, pod); ok {
-		wait.Patience = maintenance.StopTime(v.Cluster(), o)
-	}
-	return wait
-}
-
-// versions returns the versions and leases of the pod's volumes.
-func versions(in lifecycle.Inputs) lifecycle.Outputs {
-	if in.Fields.Has("finished") { // other outputs would run the containers again
-		return in.Previous
-	}
-	out := lifecycle.Outputs{}
-	for _, name := range in.Fields.Keys("volumes") {
-		out[api.Child("status.volumes", name)] = in.Fields[api.Child("volumes", name)+".version"]
-	}
-	for id, fence := range in.Fields.Sub("leases") { // the order has no effect
-		out["status.leases."+id] = fence
-	}
-	return out
-}
-
 // addVolumes adds the mounts of volumes and of the machine's directories to the containers. It returns the
 // directories of the volumes.
-func addVolumes(ctx context.Context, h stephost.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (dirs []string, err error) {
-	f := in.Fields
+func addVolumes(
+	ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads, specs []host.ContainerSpec,
+) (dirs []string, err error) {
 	for i := range specs {
-		mounts := api.Child("spec.containers", specs[i].Name) + ".mounts"
-		for _, name := range f.Keys(mounts) {
-			at := api.Child(mounts, name)
-			if sourceOf(f, at) != "" && !f.Has(at+".volume") || f.Has(at+".tmpfs") || f.Has(at+".share") {
+		c := r.Spec.Containers().Get(specs[i].Name)
+		for name, mount := range c.Mounts().All() {
+			if hasOnlyValues(mount) || mount.HasTmpfs() || mount.HasShare() {
 				continue
 			}
-			m := host.Mount{Source: f.String(at + ".machine"), Target: f.String(at + ".path"), ReadOnly: f.Bool(at + ".readonly")}
-			if key := ownVolume(in.Key, f, name); m.Source == "" {
-				key.Name = cmp.Or(f.String(at+".volume"), key.Name)
-				if m.Source, err = h.Volumes().Use(ctx, in.ID, key, f.String(api.Child("status.volumes", key.Name))); err != nil {
+
+			m := host.Mount{Source: mount.Machine(), Target: mount.Path(), ReadOnly: mount.Readonly()}
+			if m.Source == "" {
+				key := mountedVolume(in.Key, in.Fields, name, mount)
+				if m.Source, err = h.Volumes().Use(ctx, in.ID, key, r.Volumes[key.Name]); err != nil {
 					return nil, fmt.Errorf("mount %s: %w", key, err)
 				}
-				dirs, m.FromImage = append(dirs, m.Source), f[at+".fromImage"] != "false"
-				m.Subpath = f.String(at + ".subpath")
-				ownVolumeRoot(f, specs[i].Name, at, &m)
+				m.FromImage, m.Subpath = mount.FromImage() || !mount.HasFromImage(), mount.Subpath()
+				ownVolumeRoot(c, mount, &m)
+				dirs = append(dirs, m.Source)
 			}
 			specs[i].Mounts = append(specs[i].Mounts, m)
 		}
 		sortMounts(specs[i].Mounts)
 	}
 	return dirs, nil
+}
+
+// mountedVolume returns the volume of a mount: the one that it names, or else the pod's own with the mount's name.
+func mountedVolume(pod api.Key, spec api.Fields, name string, m mountView) api.Key {
+	key := ownVolume(pod, spec, name)
+	key.Name = cmp.Or(m.Volume(), key.Name)
+	return key
 }
 
 // Pods implements [volume.Pods].
@@ -187,8 +134,8 @@ func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
 }
 
 func asUser(o *lifecycle.Object) volume.User {
-	u := volume.User{Pod: o, Stuck: StartedOnce(o), Once: StartedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
-	u.Require, u.NeedsManager = o.Fields.Map("spec.require"), needsManager(o.Fields)
+	u := volume.User{Pod: o, Stuck: StartedOnce(o), Once: StartedOnce(o), Placed: fields.PodStatus(o.Results["schedule"].Outputs).Machine()}
+	u.Require, u.NeedsManager = maps.Collect(fields.PodSpec(o.Fields).Require().All()), needsManager(o.Fields)
 	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), u.Require, o.Fields["spec.runtime"])
 	addExcluded(&u.Exclude, o.Fields)
 	if len(u.Exclude) > 0 {
@@ -201,7 +148,7 @@ func asUser(o *lifecycle.Object) volume.User {
 		u.Demand += fmt.Sprintf("%x", r.Reads)
 	}
 	if r := o.Results["container"]; r.Phase != lifecycle.PhaseUndone {
-		u.Runs, u.Unguarded = r.Executor, r.Outputs.Has("status.mounted") && !r.Outputs.Has("status.fence")
+		u.Runs, u.Unguarded = r.Executor, reported(o).HasMounted() && !reported(o).HasFence()
 	}
 	values := mayUse(o.Fields)
 	for step, applies := range map[string]bool{"schedule": true, "image": true, "objects": len(Required(o.Fields)) > 0, "values": values, "data": values} { // the order has no effect
@@ -223,15 +170,16 @@ func asUser(o *lifecycle.Object) volume.User {
 func imagesToPrefetch(o *lifecycle.Object) (list []string) {
 	r := o.Results["image"]
 	if r.Untrusted {
-		for _, name := range o.Fields.Keys("spec.containers") {
-			list = append(list, o.Fields.String(api.Child("spec.containers", name)+".image"))
+		for _, c := range containersOf(o.Fields).All() {
+			list = append(list, c.Image())
 		}
 		return list
 	}
 
-	for _, name := range r.Outputs.Keys("status.images") {
-		ref, _, _ := strings.Cut(strings.ReplaceAll(r.Outputs.String("status.resolved."+name), "@", " "), " ")
-		list = append(list, ref+"@"+r.Outputs.String("status.images."+name))
+	status := fields.PodStatus(r.Outputs)
+	for name, digest := range status.Images().All() {
+		ref, _, _ := strings.Cut(strings.ReplaceAll(status.Resolved().Get(name), "@", " "), " ")
+		list = append(list, ref+"@"+digest)
 	}
 	return list
 }
@@ -278,11 +226,11 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 	need := sched.Need{ID: w.Seed, Parent: w.Seed, Data: w.Only, Previous: w.Home, Require: map[string]string{}, Refused: map[string]string{}}
 	keys, runtime := []api.Key{}, ""
 	for _, o := range pods {
-		r := Reservation(o.Fields)
+		spec, r := fields.PodSpec(o.Fields), Reservation(o.Fields)
 		need.CPU, need.Memory, need.Ports = need.CPU+r.CPU, need.Memory+r.Memory, append(need.Ports, hostNumbers(o.Fields)...)
-		need.Slot, keys, runtime = int(o.Fields.Int("spec.parent.slot")), append(keys, o.Key), cmp.Or(runtime, o.Fields.String("spec.runtime"))
-		need.Spread = o.Fields.String("spec.spread")
-		maps.Copy(need.Require, o.Fields.Map("spec.require"))
+		need.Slot, keys, runtime = int(spec.Parent().Slot()), append(keys, o.Key), cmp.Or(runtime, spec.Runtime())
+		need.Spread = spec.Spread()
+		maps.Insert(need.Require, spec.Require().All())
 		addExcluded(&need.Exclude, o.Fields)
 	}
 	for _, machine := range w.Avoid {
@@ -316,7 +264,7 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 func FirstHome(c lifecycle.Cluster, user *lifecycle.Object, needs []lifecycle.Need, created lifecycle.Need, otherwise string) string {
 	pod, w := *user, volume.Wish{Seed: user.Key.String(), Namespace: user.Key.Namespace}
 	if o, ok := c.Object(user.Key); ok && !o.Deleted {
-		w.Home = o.Status().String("status.machine")
+		w.Home = fields.PodStatus(o.Status()).Machine()
 	}
 	if anySync(c, created) || anySync(c, needs...) {
 		w.Barred = func(machine string) string { return volume.SyncLack(c, machine) }

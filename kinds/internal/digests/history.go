@@ -28,7 +28,6 @@ type entry struct {
 
 // History holds the digests that an object's revisions ran. It has an entry only for a revision that changed one.
 type History struct {
-	path    string
 	entries []entry // newest revision first
 }
 
@@ -43,9 +42,7 @@ type Stored map[string]map[int64][]string
 
 // Read returns the history that a loop has written to a status.
 func Read(status api.Fields, loop string) *History {
-	h := Load(codec.Decode[subtree](status.Sub(Path(loop))).Stored)
-	h.path = Path(loop)
-	return h
+	return Load(codec.Decode[subtree](status.Sub(Path(loop))).Stored)
 }
 
 // subtree is a stored history by itself.
@@ -148,12 +145,6 @@ func (h *History) Store(spec api.Fields) Stored {
 	return stored
 }
 
-// Write adds a history that [Read] has returned to a step's outputs.
-func (h *History) Write(out, spec api.Fields) {
-	for path, value := range codec.Encode(subtree{h.Store(spec)}) { // the order has no effect
-		out[h.path+"."+path] = value
-	}
-}
 
 // At returns the digests of all containers in a revision.
 func (h *History) At(revision int64) (list []string) {

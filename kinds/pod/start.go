@@ -1,0 +1,56 @@
+package pod
+
+// This file decides whether a pod's containers may run. The runtime decides which of them it has to replace.
+
+// startState is what [decideStart] knows.
+type startState struct {
+	// Restoring is true while no container may run, because a volume is restored or converted.
+	Restoring bool
+	// Done is true if the step has succeeded with the same reads before.
+	Done bool
+	// Ended is true if all containers have exited permanently, according to the last outputs.
+	Ended bool
+
+	HasVolumes bool
+	// HasTicket is true if the pod may start only once. CanRedeem is true if the machine can ask the voters for that ticket.
+	HasTicket, CanRedeem bool
+	// SettingChanged is true if a pod with a ticket has outputs from another [setting].
+	SettingChanged bool
+}
+
+// startAction is what the step container does.
+type startAction string
+
+const (
+	// runContainers makes the containers run as the spec says.
+	runContainers startAction = "run"
+	// redeemTicket does so too, unless the voters say that another start has used the ticket.
+	redeemTicket startAction = "redeem"
+	// haltForRestore stops the containers, and waits.
+	haltForRestore startAction = "halt"
+	// keepOutputs does nothing. removeEnded also keeps the outputs, but removes the containers.
+	keepOutputs startAction = "keep"
+	removeEnded startAction = "remove"
+	// giveUp removes the containers, and reports [ExitUnknown] for each.
+	giveUp startAction = "give up"
+)
+
+func decideStart(s startState) startAction {
+	switch {
+	case s.Restoring:
+		return haltForRestore
+	case s.Done && s.Ended && (s.HasTicket || s.HasVolumes): // it has no claim to them any more
+		return keepOutputs
+	case !s.HasTicket || !s.CanRedeem:
+		return runContainers
+
+	// The voters forget old tickets, so a start that the log knows counts first.
+	case s.SettingChanged && s.Ended:
+		return removeEnded
+	case s.SettingChanged:
+		return giveUp
+	case s.Done:
+		return runContainers
+	}
+	return redeemTicket
+}

@@ -1,0 +1,28 @@
+package pod
+
+import "testing"
+
+func TestAPodWithATicketStartsAtMostOnce(t *testing.T) {
+	for name, tt := range map[string]struct {
+		state startState
+		want  startAction
+	}{
+		"a new pod":                    {startState{CanRedeem: true}, runContainers},
+		"a restore comes first":        {startState{Restoring: true, Done: true, Ended: true, HasVolumes: true}, haltForRestore},
+		"ended without claims":         {startState{Done: true, Ended: true}, runContainers},
+		"ended with volumes":           {startState{Done: true, Ended: true, HasVolumes: true}, keepOutputs},
+		"ended with volumes, edited":   {startState{Ended: true, HasVolumes: true}, runContainers},
+		"a new ticket":                 {startState{HasTicket: true, CanRedeem: true}, redeemTicket},
+		"a ticket, but nobody to ask":  {startState{HasTicket: true, SettingChanged: true}, runContainers},
+		"a start that the log knows":   {startState{HasTicket: true, CanRedeem: true, Done: true}, runContainers},
+		"it ran in another setting":    {startState{HasTicket: true, CanRedeem: true, Done: true, SettingChanged: true}, giveUp},
+		"it ended, and was then moved": {startState{HasTicket: true, CanRedeem: true, Ended: true, SettingChanged: true}, removeEnded},
+		"it ended, and stays": {
+			startState{HasTicket: true, CanRedeem: true, Done: true, Ended: true, SettingChanged: true}, keepOutputs,
+		},
+	} {
+		if got := decideStart(tt.state); got != tt.want {
+			t.Errorf("%s: the action is %q, want %q", name, got, tt.want)
+		}
+	}
+}
