@@ -145,7 +145,6 @@ func (h *History) Store(spec api.Fields) Stored {
 	return stored
 }
 
-
 // At returns the digests of all containers in a revision.
 func (h *History) At(revision int64) (list []string) {
 	found := map[string]bool{}
