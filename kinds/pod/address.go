@@ -8,13 +8,30 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
 
 // cloudAddress is the field in which the custom loop of mode cloud writes the pod's address. The
-// step reads it as "machine.allocated", which exists only in that mode.
+// step reads it as [forAddress.Allocated].
 var cloudAddress = api.LoopStatus("cloud") + ".address"
+
+// addressReads are the fields that the step address reads.
+type addressReads struct {
+	// Machine only runs the step again after a move.
+	Machine string `path:"status.machine"`
+	forAddress
+	// WantsAlias is true if the pod also has an IPv4 alias. AliasRival is [alias.Rival], for [alias.Assign].
+	WantsAlias bool   `path:"spec.network.alias"`
+	AliasRival string `path:"aliasRival"`
+}
+
+// addressOutputs are the outputs of the step address, to which [alias.Assign] adds its own.
+type addressOutputs struct {
+	// Address is kept as it was written, perhaps by another machine.
+	Address codec.Raw `path:"status.address"`
+}
 
 // address chooses a random IPv6 address for the pod, from the prefix of its machine or of the LAN.
 // The pod keeps the address for life, even if it moves. Only a LAN that gets another prefix
@@ -28,9 +45,9 @@ func address() lifecycle.Loop {
 			Requires: []string{"admit"},
 			Before:   []string{"network"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "machine.prefix", "machine.delegated", "machine.allocated", FieldAlias, alias.Rival},
+			Reads:    codec.Paths[addressReads](),
 			Consults: []string{"Machine"},
-			Outputs:  []string{"status.address", alias.Field, alias.FieldReplaced},
+			Outputs:  append(codec.Paths[addressOutputs](), alias.Field, alias.FieldReplaced),
 			Portable: []string{"status.address"},
 			Timeout:  5 * time.Second,
 			Decide:   assignAddresses,
@@ -38,61 +55,65 @@ func address() lifecycle.Loop {
 	}
 }
 
+// assignAddresses implements [lifecycle.Step.Decide].
 func assignAddresses(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	out, err := draw(v, in)
-	if err != nil || !in.Fields.Bool(FieldAlias) {
-		return out, err
+	r := codec.Decode[addressReads](in.Fields)
+	address, err := r.choose(v, in, codec.Decode[addressOutputs](in.Previous).Address)
+	if err != nil {
+		return nil, err
 	}
-	return out, alias.Assign(v, in, out)
+
+	out := codec.Encode(addressOutputs{Address: address})
+	if r.WantsAlias {
+		err = alias.Assign(v, in, out)
+	}
+	return out, err
 }
 
-func draw(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if in.Fields.Bool("machine.delegated") {
-		return delegated(in)
+// choose returns the address of a pod, which is the previous one if possible.
+func (r addressReads) choose(v lifecycle.View, in lifecycle.Inputs, previous codec.Raw) (codec.Raw, error) {
+	if r.Delegated == "true" {
+		return delegated(text(r.Allocated), in.Machine)
 	}
-	prefix, err := netip.ParsePrefix(in.Fields.String("machine.prefix"))
-	if old, ok := in.Previous["status.address"]; ok && !renumbered(prefix, in.Previous.String("status.address")) && !leavesMember(v, in) {
-		return lifecycle.Outputs{"status.address": old}, nil
+
+	prefix, err := netip.ParsePrefix(text(r.Prefix))
+	if previous != "" && !renumbered(prefix, text(previous)) && !leavesMember(v, in, text(previous)) {
+		return previous, nil
 	}
 	if err != nil {
-		return nil, &lifecycle.Error{
-			Code: api.Internal, Wait: true,
-			Message: fmt.Sprintf("%s has no prefix for pods yet; look at `peer status machine/%s`", in.Machine, in.Machine),
-		}
+		return "", waitError(api.Internal, fmt.Sprintf("%s has no prefix for pods yet; look at `peer status machine/%[1]s`", in.Machine))
 	}
-	return lifecycle.Outputs{"status.address": api.Str(netstack.RandomAddress(prefix, v.Random).String())}, nil
+	return rawAddress(netstack.RandomAddress(prefix, v.Random)), nil
 }
+
+func rawAddress(a netip.Addr) codec.Raw { return codec.Raw(api.Str(a.String())) }
 
 // leavesMember reports whether a pod has come from a machine with the rank member, and must not keep its address. That member could
 // report an address from its prefix for another pod too. And on the next member, no manager would attest any address.
-func leavesMember(v lifecycle.View, in lifecycle.Inputs) bool {
+func leavesMember(v lifecycle.View, in lifecycle.Inputs, previous string) bool {
 	o, known := peek(v, in.Key)
 	if !known || !o.Results["address"].Untrusted || o.Results["address"].Executor == in.Machine {
 		return false
 	}
 
-	address, _ := netip.ParseAddr(in.Previous.String("status.address")) // no prefix contains the zero address
+	address, _ := netip.ParseAddr(previous) // no prefix contains the zero address
 	ofManager := func(m *lifecycle.Object) bool { return !v.Member(m.Key.Name).Untrusted && IsAtHome(m, address) }
 	return v.Member(in.Machine).Untrusted || !slices.ContainsFunc(v.Objects("Machine"), ofManager)
 }
 
-// delegated returns the address that the loop cloud has assigned.
-func delegated(in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	given := in.Fields.String("machine.allocated")
+// delegated checks the address that the loop cloud has given to a pod on a machine.
+func delegated(given, machine string) (codec.Raw, error) {
 	if given == "" {
-		return nil, &lifecycle.Error{
-			Code: api.LoopDetached, Wait: true,
-			Message: "the network of this cluster is cloud, and no loop called cloud has given the pod an address; run one with a step before address on " + in.Machine,
-		}
+		return "", waitError(api.LoopDetached, "the network of this cluster is cloud, and no loop called cloud has given the pod an address; "+
+			"run one with a step before address on "+machine)
 	}
+
 	a, err := netip.ParseAddr(given)
 	if err != nil || !a.Is6() || a.Is4In6() || !a.IsGlobalUnicast() {
-		return nil, &lifecycle.Error{
-			Code: api.Invalid, Wait: true,
-			Message: fmt.Sprintf("loop cloud has given the pod the address %q, which is not an IPv6 address that others can reach", given),
-		}
+		const format = "loop cloud has given the pod the address %q, which is not an IPv6 address that others can reach"
+		return "", waitError(api.Invalid, fmt.Sprintf(format, given))
 	}
-	return lifecycle.Outputs{"status.address": api.Str(a.String())}, nil
+	return rawAddress(a), nil
 }
 
 // renumbered reports whether an address belongs to an old prefix of the LAN, so that it is no

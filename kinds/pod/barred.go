@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -16,7 +17,7 @@ import (
 
 // needsManager reports whether a spec has a role that writes. A pod has no more rights than its machine.
 func needsManager(spec api.Fields) bool {
-	role := spec.String(FieldAccess)
+	role := fields.PodSpec(spec).Access()
 	return role == AccessOperator || role == AccessClusterAdmin
 }
 
@@ -26,7 +27,7 @@ func Barred(c lifecycle.Cluster, namespace string, spec api.Fields, machine stri
 		return fmt.Sprintf("is ruled out by %s, whose %s allows only %s", s.Key, selector.Field, s)
 	}
 	if needsManager(spec) && c.Member(machine).Untrusted {
-		return fmt.Sprintf("is a member, and pods with access: %s run only on managers", spec.String(FieldAccess))
+		return fmt.Sprintf("is a member, and pods with access: %s run only on managers", fields.PodSpec(spec).Access())
 	}
 	return ""
 }

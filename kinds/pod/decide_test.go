@@ -253,14 +253,14 @@ func TestAdmitHostPorts(t *testing.T) {
 
 func TestDraw(t *testing.T) {
 	c := kindtest.NewCluster()
-	_, err := draw(c, kindtest.Inputs(api.Fields{}))
+	_, err := assignAddresses(c, kindtest.Inputs(api.Fields{}))
 	if e := kindtest.Failure(t, err); !e.Wait || !strings.Contains(e.Message, "a has no prefix for pods yet") {
 		t.Errorf("without a prefix: %v", e)
 	}
 	in := kindtest.Inputs(api.Fields{"machine.prefix": `"fd00::a:0:0/96"`})
 	seen := map[string]bool{}
 	for range 100 {
-		out, err := draw(c, in)
+		out, err := assignAddresses(c, in)
 		if err != nil || !strings.HasPrefix(out.String("status.address"), "fd00::a:") {
 			t.Fatalf("drew %v (%v)", out, err)
 		}
@@ -270,16 +270,16 @@ func TestDraw(t *testing.T) {
 		t.Errorf("100 draws gave %d addresses", len(seen))
 	}
 	in.Previous["status.address"] = `"fd00::b:0:7"`
-	if out, err := draw(c, in); err != nil || out["status.address"] != `"fd00::b:0:7"` {
+	if out, err := assignAddresses(c, in); err != nil || out["status.address"] != `"fd00::b:0:7"` {
 		t.Errorf("a pod that moved drew %v (%v), want its address for life", out, err)
 	}
 	// On a LAN the pod also keeps its address, until the LAN has another prefix.
 	in.Fields["machine.prefix"], in.Previous["status.address"] = `"2001:db8:1:2::/64"`, `"2001:db8:1:2:3:4:5:6"`
-	if out, err := draw(c, in); err != nil || out["status.address"] != `"2001:db8:1:2:3:4:5:6"` {
+	if out, err := assignAddresses(c, in); err != nil || out["status.address"] != `"2001:db8:1:2:3:4:5:6"` {
 		t.Errorf("on the same LAN: drew %v (%v)", out, err)
 	}
 	in.Fields["machine.prefix"] = `"2001:db8:9:9::/64"`
-	if out, err := draw(c, in); err != nil || !strings.HasPrefix(out.String("status.address"), "2001:db8:9:9:") {
+	if out, err := assignAddresses(c, in); err != nil || !strings.HasPrefix(out.String("status.address"), "2001:db8:9:9:") {
 		t.Errorf("on a renumbered LAN: drew %v (%v)", out, err)
 	}
 }
@@ -295,7 +295,7 @@ func TestDelegatedAddress(t *testing.T) {
 		if given != "" {
 			in.Fields["machine.allocated"] = api.Str(given)
 		}
-		out, err := draw(c, in)
+		out, err := assignAddresses(c, in)
 		switch {
 		case want == "" && (err != nil || out.String("status.address") != given):
 			t.Errorf("%s: got %v, %v", given, out, err)

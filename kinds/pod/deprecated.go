@@ -5,6 +5,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -13,7 +14,7 @@ import (
 // Deprecated: the findings of the calls Why and Status include them.
 func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
 	for _, o := range pods {
-		if o.ID != of.ID && o.Fields.String("spec.parent.id") != of.ID {
+		if o.ID != of.ID && fields.PodSpecParent(o.Fields).ID() != of.ID {
 			continue
 		}
 		for _, f := range notices(o) {

@@ -2,35 +2,16 @@ package pod
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/internal/workload"
-	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
-
-// The values of machine.standing: the state of a pod's machine, as far as it matters for the pod's
-// placement.
-const (
-	StandingGood    = "good"
-	StandingDrained = "drained"
-	StandingBarred  = "barred"
-	StandingSilent  = "silent"
-	StandingRemoved = "removed"
-
-	standingParked   = "parked"   // it is drained, and the pod stays there
-	standingUnwanted = "unwanted" // the pod prefers another one, and has its turn
-)
-
-// derivedShutdown is the derived field that takes a pod out of its services, since its machine shuts down.
-const derivedShutdown = "machine.shutdown"
 
 // deriveFields implements [lifecycle.Kind.Derive]. It is the hottest path of the engine; see BenchmarkDerive.
 func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
@@ -45,11 +26,17 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 	if restore := workload.RestoreOf(o, c); restore.Pending() { // it comes before a conversion
 		d.Restore = restore
 	}
-	d.KeepsImageVolumes, d.HasShares = usesDockerDefaults(o.Fields), mountsShare(o.Fields)
+
+	has := rareFieldsOf(o.Fields)
+	d.KeepsImageVolumes, d.HasShares = has.defaults && usesDockerDefaults(o.Fields), has.share
+	var devices []string
+	if has.devices {
+		devices = devicePaths(o.Fields)
+	}
 
 	placement, isPlaced := o.Field("status.machine")
 	if !isPlaced {
-		d.UnmetDevices = unmetDevices(o, nil)
+		d.UnmetDevices = devices
 		return d
 	}
 
@@ -58,7 +45,9 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 	if !d.Ended {
 		d.Standing = machineStanding(o, name, c)
 	}
-	d.Probed, d.forContainer = deriveProbes(o)
+	if has.probes {
+		d.Probed, d.forContainer = deriveProbes(o)
+	}
 	d.forImage = deriveImage(o, c)
 	d.Pins = derivePins(o, c)
 
@@ -67,26 +56,38 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 		return d
 	}
 	d.forAddress = deriveAddress(o, machine)
-	d.forAdmit = forAdmit{Capacity: capacityOf(machine), Listening: listening(machine, hostNumbers(o.Fields))}
+	d.Capacity = capacityOf(machine)
+	if has.hostPorts {
+		d.Listening = listening(machine, hostNumbers(o.Fields))
+	}
 	if !d.Ended {
-		d.ShuttingDown, d.UnmetDevices = maintenance.ShutdownOf(machine).ID != 0, unmetDevices(o, machine)
+		d.ShuttingDown, d.UnmetDevices = maintenance.ShutdownOf(machine).ID != 0, unmetDevices(devices, machine)
 	}
 	return d
 }
 
-func mountsShare(spec api.Fields) bool {
-	for at := range spec { // the order has no effect
-		if strings.HasSuffix(at, ".share") && api.Match("spec.containers.*.mounts.*.share", at) {
-			return true
+// rareFields says which of some fields a spec may have. Most have none, and one pass over the paths shows that.
+type rareFields struct{ defaults, devices, share, probes, hostPorts bool }
+
+func rareFieldsOf(spec api.Fields) (has rareFields) {
+	for path := range spec { // the order has no effect
+		inContainer, ok := strings.CutPrefix(path, "spec.containers.")
+		if !ok {
+			continue
 		}
+		has.defaults = has.defaults || strings.HasSuffix(inContainer, ".defaults")
+		has.devices = has.devices || strings.HasSuffix(inContainer, ".devices")
+		has.share = has.share || (strings.HasSuffix(inContainer, ".share") && api.Match("*.mounts.*.share", inContainer))
+		has.probes = has.probes || strings.Contains(inContainer, ".probes.")
+		has.hostPorts = has.hostPorts || strings.Contains(inContainer, ".hostPorts.")
 	}
-	return false
+	has.hostPorts = has.hostPorts || fields.PodSpecNetwork(spec).HasPortRanges()
+	return has
 }
 
-// unmetDevices returns [forSchedule.UnmetDevices]. machine is nil for a pod without one.
-func unmetDevices(o, machine *lifecycle.Object) []string {
-	paths := devicePaths(o.Fields)
-	if len(paths) == 0 || (machine != nil && missingDevice(machine, paths, nil) == "") {
+// unmetDevices returns the paths of a pod's devices, unless its machine has them all.
+func unmetDevices(paths []string, machine *lifecycle.Object) []string {
+	if len(paths) == 0 || missingDevice(machine, paths, nil) == "" {
 		return nil
 	}
 	return paths
@@ -99,7 +100,7 @@ func deriveImage(o *lifecycle.Object, c lifecycle.Cluster) forImage {
 	}
 
 	history := digests.Read(o.Results["image"].Outputs, LoopImage)
-	for _, container := range fields.PodSpec(o.Fields).Containers().Keys() {
+	for _, container := range containersOf(o.Fields).Keys() {
 		digest := history.Lookup(container, int64(o.Revisions.Restores), digests.SourceOf(o.Fields, container))
 		if digest != "" {
 			put(&d.RestoredDigests, container, digest)
@@ -152,102 +153,4 @@ func podPrefix(m *lifecycle.Object) codec.Raw {
 func IsAtHome(m *lifecycle.Object, a netip.Addr) bool {
 	p, err := netip.ParsePrefix(text(podPrefix(m)))
 	return err == nil && p.Contains(a)
-}
-
-// machineStanding returns the state of the pod's machine. It stays good for a pod that waits for its turn.
-func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) string {
-	if !v.Belongs(machine) {
-		return StandingRemoved
-	}
-	t := turnOf(o, v)
-	leavesForDrain := t.reason != "" && maintenance.Drained(v, machine)
-	switch {
-	case !leavesForDrain && isSilent(o, machine, v):
-		return StandingSilent
-	case t.reason == "" || t.awaited():
-		return StandingGood
-	case t.reason == standingUnwanted && !t.needed: // the scheduler reads the preference itself
-		return StandingGood
-	}
-	return t.reason
-}
-
-// isSilent reports whether a pod's machine has been silent for its grace, and a majority of the voters, when asked, agrees.
-func isSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
-	member := v.Member(machine)
-	if member.Alive || WaitsForMachine(o.Fields) {
-		return false
-	}
-	if due := member.Since.Add(o.Fields.Duration("spec.grace")); v.Now().Before(due) {
-		v.WakeAt(due)
-		return false
-	}
-	if !member.Silent {
-		v.Ask(machine)
-	}
-	return member.Silent
-}
-
-// Abandoned reports whether a deleted pod no longer holds up a successor, although its silent machine has not confirmed
-// that it has stopped. That takes the pod's grace, or the departure of its volumes. A pod with a lease is never abandoned,
-// since its successor would get another lease.
-func Abandoned(o *lifecycle.Object, v lifecycle.Cluster) bool {
-	name, placed := o.Field("status.machine")
-	if !o.Deleted || !placed || v.Member(text(name)).Alive {
-		return false
-	}
-	if needs := Volumes(o.Key, o.Fields); len(needs) > 0 {
-		return !slices.ContainsFunc(needs, func(n lifecycle.Need) bool {
-			other, ok := v.Object(n.Key)
-			return !ok || volume.In(v, other).Claim.Machine == text(name)
-		})
-	}
-	if due := v.Member(text(name)).Since.Add(o.Fields.Duration("spec.grace")); v.Now().Before(due) {
-		v.WakeAt(due)
-		return false
-	}
-	return !WaitsForMachine(o.Fields) && o.Fields.String("spec.onLoss") != LossFailover
-}
-
-// StartedOnce reports whether a pod has used its ticket, so that it could not start anywhere else.
-func StartedOnce(o *lifecycle.Object) bool {
-	return o.Fields.Has(FieldTicket) && len(o.Results["container"].Outputs) > 0
-}
-
-// Finished reports whether all containers of a pod have ended and are not to be started again. On
-// another machine they would be, so the pod stays where it is.
-func Finished(o *lifecycle.Object, v lifecycle.Cluster) bool {
-	return o.Fields.String("spec.restart") != host.RestartAlways && allExited(o.Fields, o.Results["container"].Outputs) &&
-		v.Done(withAwaited(o), "container")
-}
-
-// WaitsForMachine reports whether a pod stays on its machine however long that is silent. A pod with volumes
-// leaves only with them.
-func WaitsForMachine(pod api.Fields) bool {
-	return pod.String("spec.onLoss") == LossWait || pod.Has(FieldMachine) || HasVolumes(pod)
-}
-
-// Home returns a pod's address and the machine that has connected it. While a pod moves, that is
-// the old machine until it has undone its part.
-func Home(pod *lifecycle.Object) (machine string, address netip.Addr, ok bool) {
-	value, given := pod.Field("status.address")
-	if !given {
-		return "", address, false
-	}
-	address, err := netip.ParseAddr(text(value))
-	if r := pod.Results["network"]; r.Phase != lifecycle.PhaseNever && r.Phase != lifecycle.PhaseUndone {
-		return r.Executor, address, err == nil
-	}
-	name, _ := pod.Field("status.machine")
-	return text(name), address, err == nil
-}
-
-// Vacates returns the machine that has yet to stop or disconnect a pod that is no longer placed there, or "".
-func Vacates(o *lifecycle.Object) string {
-	for _, step := range [...]string{"container", "network"} {
-		if r := o.Results[step]; r.Phase != lifecycle.PhaseNever && r.Phase != lifecycle.PhaseUndone && r.Executor != machineOf(o) {
-			return r.Executor
-		}
-	}
-	return ""
 }

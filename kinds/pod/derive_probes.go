@@ -7,17 +7,12 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
 // deriveProbes returns [forReady.Probed], and the sidecars among those containers.
 func deriveProbes(o *lifecycle.Object) (probed map[string]string, d forContainer) {
-	if !gated(o.Fields) {
-		return nil, d
-	}
-
-	status, containers := o.Status(), fields.PodSpec(o.Fields).Containers()
+	status, containers := o.Status(), containersOf(o.Fields)
 	for _, name := range containers.Keys() {
 		container := containers.Get(name)
 		if !slices.ContainsFunc(container.Probes().Keys(), func(p string) bool { return slices.Contains(gates, p) }) {

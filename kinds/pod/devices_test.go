@@ -50,7 +50,7 @@ func TestPodsAndTheirVolumesGoToTheirDevices(t *testing.T) {
 func TestOnlyAMissingPathPlacesAPodAgain(t *testing.T) {
 	o := &lifecycle.Object{Fields: api.Fields{"spec.containers.app.devices": api.List("/dev/dri")}}
 	for _, m := range append(clusterWithDevices().All, kindtest.Machine("older", nil)) {
-		if unmet := unmetDevices(o, m); (len(unmet) > 0) != (m.Key.Name == "a") {
+		if unmet := unmetDevices(devicePaths(o.Fields), m); (len(unmet) > 0) != (m.Key.Name == "a") {
 			t.Errorf("on %s: %v", m.Key.Name, unmet)
 		}
 	}

@@ -55,9 +55,9 @@ func describeExit(e host.Exit) (code, message string) {
 
 // exitReason returns the error code and the message for the container that [FailedExit] returns.
 func exitReason(status api.Fields, container string) (code, message string) {
-	at, oom := api.Child("status.containers", container), api.Child(fieldOutOfMemory, container)
+	s, oom := containerStatuses(status).Get(container), api.Child(fieldOutOfMemory, container)
 	return describeExit(host.Exit{
-		Container: container, Code: uint32(status.Int(at + ".exit")), OverDisk: status.Bool(at + ".overDisk"),
+		Container: container, Code: uint32(s.Exit()), OverDisk: s.OverDisk(),
 		OOM: status.Has(oom), Memory: status.Int(oom),
 	})
 }

@@ -2,45 +2,49 @@ package pod
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
 )
 
 // Entry returns a pod in the form that services and names use. g is the graph of pods.
 func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
-	status := o.Status()
+	spec, status := fields.PodSpec(o.Fields), fields.PodStatus(o.Status())
+	network, parent := spec.Network(), spec.Parent()
 	p := service.Pod{
-		Key: o.Key, ID: o.ID, Machine: status.String("status.machine"), Labels: o.Fields.Map("spec.labels"),
-		Ports: servedPorts(o.Fields, status), IPv4: o.Fields.String("spec.network.ipv4"), Parent: o.Fields.String("spec.parent.object"),
-		Serving: Serving(o, g), IPv4Names: o.Fields.Bool("spec.network.ipv4Names"), Nameservers: o.Fields.Strings("spec.network.nameservers"),
+		Key: o.Key, ID: o.ID, Machine: status.Machine(), Labels: maps.Collect(spec.Labels().All()),
+		Ports: servedPorts(o.Fields, api.Fields(status)), IPv4: network.IPv4(), Parent: parent.Object(),
+		Serving: Serving(o, g), IPv4Names: network.IPv4Names(), Nameservers: network.Nameservers(),
 	}
-	p.Address, _ = netip.ParseAddr(status.String("status.address"))
+	p.Address, _ = netip.ParseAddr(status.Address())
 	p.Alias, p.Running = alias.Of(o), running(o, g)
 	p.Untrusted, p.AliasDistance = o.Results["address"].Untrusted, alias.Distance(o)
 	p.Home, _, _ = Home(o)
 	p.Outdated = !p.Serving && readyOn(o, p.Home)
-	p.Slot, p.Revision = int(o.Fields.Int("spec.parent.slot")), o.Fields.Int("spec.parent.revision")
-	p.Stateless = !HasVolumes(o.Fields) && o.Fields.String("spec.onLoss") != LossFailover
-	p.Sleeps, p.SleepsAfter = o.Fields.Has(FieldSleep), SleepsAfter(o)
+	p.Slot, p.Revision = int(parent.Slot()), parent.Revision()
+	p.Stateless = !HasVolumes(o.Fields) && spec.OnLoss() != LossFailover
+	p.Sleeps, p.SleepsAfter = spec.HasSleep(), SleepsAfter(o)
 	return p
 }
 
 // Owner returns the object whose spec a person edits: a pod's parent, or else the pod.
-func Owner(o *lifecycle.Object) string { return cmp.Or(o.Fields.String(fieldParent), o.Key.String()) }
+func Owner(o *lifecycle.Object) string {
+	return cmp.Or(fields.PodSpecParent(o.Fields).Object(), o.Key.String())
+}
 
 // Ports returns the ports of all containers by name. If two containers have a port of the same name,
 // the first container counts.
 func Ports(f api.Fields) map[string]uint16 {
 	all := map[string]uint16{}
-	for _, c := range f.Keys("spec.containers") {
-		ports := api.Child("spec.containers", c) + ".ports"
-		for _, name := range f.Keys(ports) {
+	for _, container := range containersOf(f).All() {
+		for name, port := range container.Ports().All() {
 			if _, taken := all[name]; !taken {
-				all[name] = uint16(f.Int(api.Child(ports, name)))
+				all[name] = uint16(port)
 			}
 		}
 	}
@@ -52,7 +56,7 @@ func Ports(f api.Fields) map[string]uint16 {
 // move or deletion that will stop the containers. A pod on a silent machine counts, since it may
 // still be serving.
 func Serving(o *lifecycle.Object, g *lifecycle.Graph) bool {
-	return readyOn(o, o.Select("status.machine").String("status.machine")) && current(o, g)
+	return readyOn(o, machineOf(o)) && current(o, g)
 }
 
 // readyOn reports whether a pod should be ready, and a machine has ready containers of it, of whichever spec.
@@ -60,25 +64,25 @@ func readyOn(o *lifecycle.Object, machine string) bool {
 	doneThere := func(step string) bool {
 		return o.Results[step].Phase == lifecycle.PhaseDone && o.Results[step].Executor == machine
 	}
-	return !o.Deleted && o.Fields.String("lifecycle.target") == api.TargetReady && !Parked(o) &&
-		doneThere("container") && doneThere("ready") && o.Select("status.ready").Bool("status.ready")
+	return !o.Deleted && fields.PodLifecycle(o.Fields).Target() == api.TargetReady && !Parked(o) &&
+		doneThere("container") && doneThere("ready") && fields.PodStatus(o.Select("status.ready")).Ready()
 }
 
 // running reports whether a pod's containers run and are not about to stop. It need not be ready.
 func running(o *lifecycle.Object, g *lifecycle.Graph) bool {
-	return o.Fields.String("lifecycle.target") != api.TargetStopped && o.Results["container"].Outputs.Bool("status.running") && current(o, g)
+	return fields.PodLifecycle(o.Fields).Target() != api.TargetStopped && reported(o).Running() && current(o, g)
 }
 
 // current reports whether a pod's machine has started the containers of its current spec.
 func current(o *lifecycle.Object, g *lifecycle.Graph) bool {
-	machine, r := o.Select("status.machine").String("status.machine"), o.Results["container"]
+	machine, r := machineOf(o), o.Results["container"]
 	return !o.Deleted && r.Phase == lifecycle.PhaseDone && r.Executor == machine &&
 		r.Reads == g.ReadsHash(withAwaited(o), "container", machine)
 }
 
 // Started reports whether an object is a pod whose containers run, ready or not.
 func Started(o *lifecycle.Object, c lifecycle.Cluster) bool {
-	return !o.Deleted && o.Results["container"].Outputs.Bool("status.running") && c.Done(withAwaited(o), "container")
+	return !o.Deleted && reported(o).Running() && c.Done(withAwaited(o), "container")
 }
 
 // AwaitsRoom reports whether a step is blocked only because the pod should leave its machine, and fits nowhere else.

@@ -2,10 +2,12 @@ package pod
 
 import (
 	"fmt"
+	"maps"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -23,8 +25,8 @@ var excludeGroups = []api.Group{
 
 // addExcluded adds the values that a pod's spec rules out, by label.
 func addExcluded(all *map[string][]string, f api.Fields) {
-	for _, label := range f.Keys(fieldExclude) {
-		put(all, label, append((*all)[label], f.Strings(api.Child(fieldExclude, label))...))
+	for label, values := range fields.PodSpec(f).Exclude().All() {
+		put(all, label, append((*all)[label], values...))
 	}
 }
 
@@ -36,8 +38,8 @@ func Mismatch(machine *lifecycle.Object, f api.Fields) string {
 	var excluded map[string][]string
 	addExcluded(&excluded, f)
 
-	m := sched.Machine{Name: machine.Key.Name, Labels: machine.Fields.Map("spec.labels")}
-	return m.Mismatch(f.Map("spec.require"), excluded)
+	m := sched.Machine{Name: machine.Key.Name, Labels: machineLabels(machine)}
+	return m.Mismatch(maps.Collect(fields.PodSpec(f).Require().All()), excluded)
 }
 
 // misplaced reports a pod whose machine has lost a label that it requires, or gained one that it excludes.

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -16,7 +17,7 @@ import (
 // Forecast returns a sentence for each of the pods that a change of the cluster would move, stop or start, with the gap in its
 // service. now and then are the cluster before and after that change.
 func Forecast(now, then lifecycle.Cluster, pods []*lifecycle.Object) (list []string) {
-	f := forecast{c: then, arrivals: map[string]lifecycle.Reservation{}, apart: map[[2]string]bool{}}
+	f := forecast{c: then, arrivals: map[string]lifecycle.Reservation{}, apart: map[spreadSlot]bool{}}
 	var moving []*lifecycle.Object
 	for _, o := range pods {
 		machine, before, after := machineOf(o), displacedFor(o, now), displacedFor(o, then)
@@ -29,7 +30,7 @@ func Forecast(now, then lifecycle.Cluster, pods []*lifecycle.Object) (list []str
 		case after == "" && before == standingParked:
 			list = append(list, fmt.Sprintf("%s starts again on %s", o.Key, machine))
 		case after == before || after == "":
-		case o.Fields.Has(FieldMachine):
+		case fields.PodSpecParent(o.Fields).HasMachine():
 			list = append(list, fmt.Sprintf("%s has to leave %s, and ends", o.Key, machine))
 		default:
 			moving = append(moving, o)
@@ -51,16 +52,18 @@ type forecast struct {
 	c lifecycle.Cluster
 	// arrivals is the sum of the reservations of the pods so far, by their new machines.
 	arrivals map[string]lifecycle.Reservation
-	// apart has the new machine and the group of those with spec.apart.
-	apart map[[2]string]bool
+	// apart says, for the new machine and the spread key of each, whether it has spec.apart.
+	apart map[spreadSlot]bool
 }
+
+type spreadSlot struct{ machine, key string }
 
 // arrive books the room for a pod, or returns why there is none.
 func (f forecast) arrive(o *lifecycle.Object) (obstacle string) {
 	machine, obstacle := f.place(o)
 	if machine != "" {
 		f.arrivals[machine] = f.arrivals[machine].Add(Reservation(o.Fields))
-		f.apart[[2]string{machine, Kin(o.Fields)}] = o.Fields.Has(fieldApart)
+		f.apart[spreadSlot{machine, Kin(o.Fields)}] = fields.PodSpec(o.Fields).HasApart()
 	}
 	return obstacle
 }
@@ -75,7 +78,7 @@ func (f forecast) place(o *lifecycle.Object) (machine, why string) {
 		if slices.ContainsFunc(need.Ports, func(port uint16) bool { return more.Ports[port] > 0 }) {
 			refuse(&need, m.Name, sched.RefusedPort, "gets another pod with the same host port")
 		}
-		if f.apart[[2]string{m.Name, Kin(o.Fields)}] {
+		if f.apart[spreadSlot{m.Name, Kin(o.Fields)}] {
 			refuse(&need, m.Name, refusedApart, "gets another pod of its group")
 		}
 	}
@@ -118,9 +121,9 @@ func (f forecast) whyNoStandIn(o *lifecycle.Object) string {
 		return "all pods move at once until each machine is upgraded"
 	case len(TiedBy(o.Fields)) > 0:
 		return "an additional pod would lack its data"
-	case o.Fields.String("spec.onLoss") == LossFailover:
+	case fields.PodSpec(o.Fields).OnLoss() == LossFailover:
 		return "a pod with onLoss: failover never runs twice"
-	case parent.Fields.Int("spec.surge") == 0:
+	case fields.DeploymentSpec(parent.Fields).Surge() == 0:
 		return parent.Key.String() + " has surge: 0"
 	}
 

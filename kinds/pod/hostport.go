@@ -10,13 +10,14 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
 
 // HasHostPorts reports whether a pod's spec has a host port.
 func HasHostPorts(f api.Fields) bool {
-	return len(f.Strings(FieldPortRanges)) > 0 || mentions(f, ".hostPorts.")
+	return len(fields.PodSpecNetwork(f).PortRanges()) > 0 || mentions(f, ".hostPorts.")
 }
 
 // HostPorts returns the host ports of a pod's spec, sorted by number. Those of a range have no name.
@@ -50,13 +51,13 @@ func ConnectedPorts(o *lifecycle.Object) []host.HostPort {
 		if p.Name == "" {
 			return !rangesApply
 		}
-		return made.Int(api.Child("status.network.hostPorts", p.Name)) != int64(p.Host)
+		return fields.PodStatusNetwork(made).HostPorts().Get(p.Name) != int64(p.Host)
 	})
 }
 
 // Published implements [lifecycle.Kind.Exclusive]. Every machine forwards a published port, so the cluster has it only once.
 func Published(f api.Fields) (list []string) {
-	if !f.Bool("spec.network.publish") {
+	if !fields.PodSpecNetwork(f).Publish() {
 		return nil
 	}
 	for _, port := range hostNumbers(f) {

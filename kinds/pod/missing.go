@@ -16,7 +16,7 @@ import (
 
 // withPresentValues completes the finding of a pod that uses a value which its config or secret lacks.
 func withPresentValues(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
-	for _, container := range o.Fields.Keys("spec.containers") {
+	for _, container := range containersOf(o.Fields).Keys() {
 		for _, u := range usesOf(o.Fields, container) {
 			source, exists := s.Cluster.Object(u.key(o.Key.Namespace))
 			if !exists || source.Deleted {

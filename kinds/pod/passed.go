@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -25,9 +26,9 @@ func ProbedContainers(o *lifecycle.Object) []string {
 		return nil
 	}
 
-	status := o.Results["container"].Outputs
-	return slices.DeleteFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
-		return len(Probes(o.Fields, name)) == 0 || status.Int(api.Child("status.containers", name)+".pid") == 0
+	statuses := containerStatuses(o.Results["container"].Outputs)
+	return slices.DeleteFunc(containersOf(o.Fields).Keys(), func(name string) bool {
+		return len(Probes(o.Fields, name)) == 0 || statuses.Get(name).PID() == 0
 	})
 }
 
@@ -38,31 +39,33 @@ func PassedProbes(o *lifecycle.Object) bool {
 		if !isRecorded && SleepsAfter(o) > 0 { // it fell asleep under 0.3.0, and an upgrade must not wake it
 			return false
 		}
-		return recorded != passedValue(o, name)
+		return text(recorded) != passedID(o, name)
 	})
 }
 
-func passedValue(o *lifecycle.Object, container string) string {
-	return api.Str(config.Version(Generation(o.Results["container"].Outputs, container) + ProbesID(Probes(o.Fields, container))))
+// passedID identifies the current run of a container together with its probes.
+func passedID(o *lifecycle.Object, container string) string {
+	return config.Version(Generation(o.Results["container"].Outputs, container) + ProbesID(Probes(o.Fields, container)))
 }
 
-// recordPassed adds fieldPassed to the outputs of the step ready. The probes are no reads of that step, which would look outdated to
-// earlier releases. Each report of a probe makes it decide again.
-func recordPassed(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) {
+// passedProbes returns [readyOutputs.Passed]. The probes are no reads of the step ready, which would look outdated to earlier releases.
+// Each report of a probe makes it decide again.
+func passedProbes(v lifecycle.View, in lifecycle.Inputs) map[string]string {
 	prober, canProbe := v.(Prober)
 	o, known := peek(v, in.Key)
 	if !canProbe || !known {
-		return
+		return nil
 	}
 
+	last, passed := codec.Decode[readyOutputs](in.Previous).Passed, map[string]string{}
 	for _, name := range ProbedContainers(o) {
 		health, _ := prober.Health(in.ID, name)
 		passes := health.Generation == Generation(o.Results["container"].Outputs, name) && health.Passed == ProbesID(Probes(o.Fields, name))
 
-		at := api.Child(fieldPassed, name)
-		out[at] = passedValue(o, name)
-		if !passes && in.Previous[at] != out[at] { // a peer that has restarted has no reports yet
-			out[at] = api.Str("")
+		passed[name] = passedID(o, name)
+		if !passes && last[name] != passed[name] { // a peer that has restarted has no reports yet
+			passed[name] = ""
 		}
 	}
+	return passed
 }

@@ -12,7 +12,7 @@ func TestOnlyTheProbesThatAPodHasNowMustHavePassed(t *testing.T) {
 	running := api.Fields{"status.containers.a.pid": "1", "status.containers.b.pid": "2"}
 	results := map[string]lifecycle.Result{"container": {Outputs: running}}
 	o := &lifecycle.Object{Fields: api.Fields{first: "80", second: "81"}, Results: results}
-	passed := api.Fields{fieldPassed + ".a": passedValue(o, "a"), fieldPassed + ".b": passedValue(o, "b")}
+	passed := api.Fields{fieldPassed + ".a": api.Str(passedID(o, "a")), fieldPassed + ".b": api.Str(passedID(o, "b"))}
 	results["ready"] = lifecycle.Result{Outputs: passed}
 
 	for name, tt := range map[string]struct {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -62,7 +63,7 @@ var Moved = map[string]string{
 // complete adds the default of spec.onLoss. A pod with volumes waits for its machine, since its
 // data is only there.
 func complete(f api.Fields) {
-	if f.Has("spec.onLoss") {
+	if fields.PodSpec(f).HasOnLoss() {
 		return
 	}
 	f["spec.onLoss"] = api.Str(LossReplace)

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
 )
 
 const (
@@ -59,7 +60,7 @@ const allPorts = 1<<16 - 1
 
 // rangePorts returns each port of a spec's ranges, except the cluster's default ports. They have no names.
 func rangePorts(f api.Fields) (list []host.HostPort) {
-	for _, s := range f.Strings(FieldPortRanges) {
+	for _, s := range fields.PodSpecNetwork(f).PortRanges() {
 		// Rights are checked before validation, so overlapping ranges must not grow the list.
 		if len(list) > allPorts {
 			break
@@ -77,7 +78,7 @@ func rangePorts(f api.Fields) (list []host.HostPort) {
 // portRangeRules checks the ranges, and that they share no host port with each other or with a container.
 func portRangeRules(f api.Fields, add api.Report) {
 	total := 0
-	for _, s := range f.Strings(FieldPortRanges) {
+	for _, s := range fields.PodSpecNetwork(f).PortRanges() {
 		r, err := parsePortRange(s)
 		if err != nil {
 			add(FieldPortRanges, "%v", err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -43,16 +44,17 @@ func mayWrite(o *lifecycle.Object, volume api.Key, machine string) bool {
 	}
 
 	hasFinished := r.Phase != lifecycle.PhaseStarted && allExited(o.Fields, r.Outputs)
-	return hasContainers && !hasFinished && !slices.Contains(o.Fields.Strings("lifecycle.skip"), "container")
+	return hasContainers && !hasFinished && !slices.Contains(fields.PodLifecycle(o.Fields).Skip(), "container")
 }
 
 // isRetired reports whether a pod is deleted, or is about to be, since its deployment was deleted or has lost its name.
 func isRetired(o *lifecycle.Object, c lifecycle.Cluster) bool {
 	_, hasDeployment := deploymentOf(o, c)
-	return o.Deleted || (strings.HasPrefix(o.Fields.String(fieldParent), "deployment/") && !hasDeployment)
+	return o.Deleted || (strings.HasPrefix(fields.PodSpecParent(o.Fields).Object(), "deployment/") && !hasDeployment)
 }
 
 // haveRivalParents reports whether two pods belong to different incarnations of one workload.
 func haveRivalParents(a, b *lifecycle.Object) bool {
-	return a.Fields[fieldParent] == b.Fields[fieldParent] && a.Fields["spec.parent.id"] != b.Fields["spec.parent.id"]
+	x, y := fields.PodSpecParent(a.Fields), fields.PodSpecParent(b.Fields)
+	return x.Object() == y.Object() && x.ID() != y.ID()
 }

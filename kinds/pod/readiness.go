@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,11 +10,28 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
 // ReadyTimeout is how long the step ready waits beyond the time that the pod's probes may take.
 const ReadyTimeout = 10 * time.Minute
+
+// readyReads are the fields that the step ready reads.
+type readyReads struct {
+	// Spec has only the ticket, and the containers with a role. Status has only those with a final exit.
+	Spec   fields.PodSpec
+	Status fields.PodStatus
+	forReady
+}
+
+// readyOutputs are the outputs of the step ready.
+type readyOutputs struct {
+	Ready bool `path:"status.ready,always"`
+	// Passed has an entry for each probed container of a ready pod; see [fieldPassed].
+	Passed map[string]string `path:"status.loops.readiness.passed"`
+}
 
 // readiness decides when a pod is ready: it runs, and its probes pass.
 func readiness() lifecycle.Loop {
@@ -24,11 +42,11 @@ func readiness() lifecycle.Loop {
 			Goal:     true,
 			Requires: []string{"running"},
 			Where:    lifecycle.OnMachine,
-			Reads: []string{
-				"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk", "spec.containers.*.role", "probed",
-				FieldTicket, derivedShutdown,
-			},
-			Outputs:  []string{"status.ready", fieldPassed},
+			Reads: codec.Paths[readyReads](
+				"spec.containers.*.role", FieldTicket,
+				"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk",
+			),
+			Outputs:  codec.Paths[readyOutputs](),
 			Portable: []string{"status.ready"},
 			Timeout:  ReadyTimeout,
 			Patience: startTime,
@@ -39,125 +57,112 @@ func readiness() lifecycle.Loop {
 
 // startTime returns how long a pod's probes may take until each has passed or failed.
 func startTime(f api.Fields) (longest time.Duration) {
-	for _, container := range f.Keys("spec.containers") {
+	for _, container := range containersOf(f).Keys() {
 		longest = max(longest, StartTime(Probes(f, container)))
 	}
 	return longest
 }
 
-// StartTime returns how long the probes of one container may take until each has passed or failed.
-func StartTime(probes []Probe) (sum time.Duration) {
-	for _, p := range probes {
-		if slices.Contains(gates, p.Name) {
-			sum += time.Duration(p.StartFailures()+p.Successes) * (p.Period + p.Timeout)
-		}
-	}
-
-	return sum
-}
-
-// Probe is one check of a container: by HTTP, TCP, gRPC or a command.
-type Probe struct {
-	Name      string // startup | readiness | liveness
-	HTTP      string // ":8080/ready"
-	TCP, GRPC uint16
-	Exec      []string
-	Image     string // see [Probe.With]
-	Period    time.Duration
-	Timeout   time.Duration
-	Failures  int64 // consecutive bad answers until it fails
-	Successes int64 // consecutive good answers until it passes
-	// StartPeriod is the time in which bad answers don't count, until the first success.
-	StartPeriod time.Duration
-	// Inherit names the settings that the image's check replaces; see [Probe.With].
-	Inherit []string
-}
-
-// Probes returns the probes of a container, sorted by name, from a pod's effective fields.
-func Probes(f api.Fields, container string) (list []Probe) {
-	probes := api.Child("spec.containers", container) + ".probes"
-	for _, name := range f.Keys(probes) {
-		at := api.Child(probes, name)
-		list = append(list, Probe{
-			Name: name, HTTP: f.String(at + ".http"), TCP: uint16(f.Int(at + ".tcp")), GRPC: uint16(f.Int(at + ".grpc")), Exec: f.Strings(at + ".exec"),
-			Image: f.String(at + ".fromImage"), Period: f.Duration(at + ".period"), Timeout: f.Duration(at + ".timeout"), Failures: f.Int(at + ".failures"), Successes: f.Int(at + ".successes"),
-			StartPeriod: f.Duration(at + ".startPeriod"), Inherit: f.Strings(at + ".inherit"),
-		})
-	}
-	return list
-}
-
-// ready decides whether a pod is ready: it runs, and the startup and readiness probes of every
-// container pass. Reports about an older run are ignored.
+// ready decides whether a pod is ready: it runs, and the startup and readiness probes of every container pass.
 func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if in.Fields.Has(derivedShutdown) {
-		return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: in.Machine + " is shutting down"}
+	r := codec.Decode[readyReads](in.Fields)
+	if r.ShuttingDown {
+		return notReady(&lifecycle.Pending{Message: in.Machine + " is shutting down"})
 	}
-	if container, code := FailedExit(in.Fields); code != 0 && !in.Fields.Has(FieldTicket) { // otherwise its job reports that
-		reason, message := exitReason(withKill(v, in, container), container)
-		if reason == api.OutOfMemory { // that code is for a container that restarts
-			reason = api.ContainerExited
-		}
-		return nil, &lifecycle.Error{Code: reason, Message: message + ", and won't be restarted", Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
-	}
-	if !in.Fields.Bool("status.running") {
-		sidecars := slices.DeleteFunc(in.Fields.Keys("probed"), func(name string) bool {
-			return roleOf(in.Fields, name) != host.RoleSidecar || in.Fields.Has(api.Child("status.containers", name)+".exit")
-		})
-		if out, err := passed(v, in, sidecars); err != nil {
-			return out, err
-		}
-		if name := initializing(in.Fields); name != "" {
-			return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: fmt.Sprintf("init container %s has not ended yet", name)}
-		}
-		ended := func(name string) bool { return roleOf(in.Fields, name) == "" } // the step reads only exits
-		if len(sidecars) > 0 && !slices.ContainsFunc(in.Fields.Keys("status.containers"), ended) {
-			return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: "the containers after the sidecars are about to start"}
-		}
-		return lifecycle.Outputs{"status.ready": "false"}, nil
+	if container, code := FailedExit(api.Fields(r.Status)); code != 0 && !r.Spec.Parent().HasTicket() { // otherwise its job reports that
+		return notReady(finalExit(withKill(v, in.Key, r.Status, container), container))
 	}
 
-	out, err := passed(v, in, in.Fields.Keys("probed"))
-	if err == nil {
-		recordPassed(v, in, out)
+	reports := reportsOf(v, in.ID)
+	if !r.Status.Running() {
+		return notReady(r.whyNotRunning(reports))
 	}
-	return out, err
+	if err := r.checkProbes(slices.Sorted(maps.Keys(r.Probed)), reports); err != nil {
+		return notReady(err)
+	}
+	return codec.Encode(readyOutputs{Ready: true, Passed: passedProbes(v, in)}), nil
 }
 
-// withKill returns the reads of the step ready with [fieldOutOfMemory], which is written together with the exit. As a read, that field
-// would make the step look outdated to earlier releases.
-func withKill(v lifecycle.View, in lifecycle.Inputs, container string) api.Fields {
-	fields := in.Fields.Clone()
-	if o, known := peek(v, in.Key); known {
-		maps.Copy(fields, o.Select(api.Child(fieldOutOfMemory, container)))
+// notReady returns the result of the step ready for a pod that is not. The reason may be nil, if the pod has ended well.
+func notReady(reason error) (lifecycle.Outputs, error) {
+	out := codec.Encode(readyOutputs{})
+	if failure, ok := errors.AsType[*lifecycle.Error](reason); ok {
+		failure.Outputs = out
+		return nil, failure
 	}
-	return fields
+	return out, reason
 }
 
-// passed decides by the probes of some containers.
-func passed(v lifecycle.View, in lifecycle.Inputs, containers []string) (lifecycle.Outputs, error) {
-	prober, _ := v.(Prober)
-	var waits []string
+// finalExit returns the failure of a container that is not restarted.
+func finalExit(status api.Fields, container string) error {
+	code, message := exitReason(status, container)
+	if code == api.OutOfMemory { // that code is for a container that restarts
+		code = api.ContainerExited
+	}
+	return waitError(code, message+", and won't be restarted")
+}
+
+// withKill returns the status that the step ready reads with [fieldOutOfMemory], which is written together with the exit. As a read,
+// that field would make the step look outdated to earlier releases.
+func withKill(v lifecycle.View, pod api.Key, read fields.PodStatus, container string) api.Fields {
+	status := api.Fields(read).Clone()
+	if o, known := peek(v, pod); known {
+		maps.Copy(status, o.Select(api.Child(fieldOutOfMemory, container)))
+	}
+	return status
+}
+
+// probeReports returns the last report on a container of one pod, if there is one.
+type probeReports func(container string) (Health, bool)
+
+func reportsOf(v lifecycle.View, podID string) probeReports {
+	return func(container string) (Health, bool) {
+		if prober, ok := v.(Prober); ok {
+			return prober.Health(podID, container)
+		}
+		return Health{}, false
+	}
+}
+
+// whyNotRunning returns what the containers of a pod wait for, or nil if they have ended.
+func (r readyReads) whyNotRunning(reports probeReports) error {
+	roleOf := func(container string) string { return r.Spec.Containers().Get(container).Role() }
+	sidecars := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Probed)), func(name string) bool {
+		return roleOf(name) != host.RoleSidecar || r.Status.Containers().Get(name).HasExit()
+	})
+	if err := r.checkProbes(sidecars, reports); err != nil {
+		return err
+	}
+
+	if name := initializing(api.Fields(r.Spec)); name != "" {
+		return &lifecycle.Pending{Message: fmt.Sprintf("init container %s has not ended yet", name)}
+	}
+	mainHasExited := slices.ContainsFunc(r.Status.Containers().Keys(), func(name string) bool { return roleOf(name) == "" })
+	if len(sidecars) > 0 && !mainHasExited {
+		return &lifecycle.Pending{Message: "the containers after the sidecars are about to start"}
+	}
+	return nil
+}
+
+// checkProbes returns nil if the startup and readiness probes of some containers pass. Reports about an older run are ignored.
+func (r readyReads) checkProbes(containers []string, reports probeReports) error {
+	var undecided []string
 	var patience time.Duration
 	for _, container := range containers {
-		health, known := Health{}, false
-		if prober != nil {
-			health, known = prober.Health(in.ID, container)
-		}
+		health, known := reports(container)
 		switch {
-		case !known || health.Generation != in.Fields.String(api.Child("probed", container)):
-			waits = append(waits, container)
+		case !known || health.Generation != r.Probed[container]:
+			undecided = append(undecided, container)
 		case health.Undecided > 0:
-			waits, patience = append(waits, container), max(patience, health.Undecided)
+			undecided, patience = append(undecided, container), max(patience, health.Undecided)
 		case !health.Ready:
-			return nil, &lifecycle.Error{Code: health.Code, Message: health.Message, Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
+			return waitError(health.Code, health.Message)
 		}
 	}
-	if len(waits) > 0 {
-		return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{
-			Message:  fmt.Sprintf("the probes of container %s have not passed yet", strings.Join(waits, ", ")),
-			Patience: patience,
-		}
+
+	if len(undecided) == 0 {
+		return nil
 	}
-	return lifecycle.Outputs{"status.ready": "true"}, nil
+	message := fmt.Sprintf("the probes of container %s have not passed yet", strings.Join(undecided, ", "))
+	return &lifecycle.Pending{Message: message, Patience: patience}
 }

@@ -43,10 +43,11 @@ func reservationRules(f api.Fields, at string, add api.Report) {
 // Reservation returns the resources that a pod reserves on its machine: the sum over its
 // containers.
 func Reservation(f api.Fields) (sum lifecycle.Reservation) {
-	for _, name := range f.Keys("spec.containers") {
-		at := "spec.containers." + name + ".resources."
-		sum.CPU += cmp.Or(f.CPU(at+"reserve.cpu"), f.CPU(at+"cpu"))
-		sum.Memory += cmp.Or(f.Bytes(at+"reserve.memory"), f.Bytes(at+"memory"))
+	for _, container := range containersOf(f).All() {
+		limit := container.Resources()
+		reserve := limit.Reserve()
+		sum.CPU += cmp.Or(reserve.CPU(), limit.CPU())
+		sum.Memory += cmp.Or(reserve.Memory(), limit.Memory())
 	}
 	for _, p := range HostPorts(f) {
 		if sum.Ports == nil {

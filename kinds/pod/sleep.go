@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -48,15 +49,15 @@ var sleepDocs = []finding.Doc{
 // SleepsAfter returns how long a pod may be without traffic, or 0 if it never sleeps. A pod that shares a leased volume doesn't,
 // because only its step may start it under the lease.
 func SleepsAfter(o *lifecycle.Object) time.Duration {
-	if o.Results["container"].Outputs.Has("status.fence") {
+	if reported(o).HasFence() {
 		return 0
 	}
-	return o.Fields.Duration(FieldSleep)
+	return fields.PodSpec(o.Fields).Sleep()
 }
 
 // HasSidecars reports whether a spec has a container with the role sidecar.
 func HasSidecars(f api.Fields) bool {
-	return slices.ContainsFunc(f.Keys("spec.containers"), func(name string) bool { return IsSidecar(f, name) })
+	return slices.ContainsFunc(containersOf(f).Keys(), func(name string) bool { return IsSidecar(f, name) })
 }
 
 // IsSidecar reports whether a container of a spec has the role sidecar.
@@ -71,19 +72,19 @@ func wakeDependencies(ctx context.Context, h stephost.Host, in lifecycle.Inputs)
 }
 
 func sleepRules(f api.Fields, add api.Report) {
-	if !f.Has(FieldSleep) {
+	if !fields.PodSpec(f).HasSleep() {
 		return
 	}
 
 	add.DurationRange(f, FieldSleep, minSleep, maxSleep)
-	switch runtime := f.String("spec.runtime"); {
+	switch runtime := fields.PodSpec(f).Runtime(); {
 	case shares(f, "network"):
 		add(FieldSleep, "a pod in its machine's network has no address at which a connection could wait; leave one of the two out")
-	case len(f.Keys("spec.network.interfaces")) > 0:
+	case fields.PodSpecNetwork(f).Interfaces().Len() > 0:
 		add(FieldSleep, "connections can't wait at the interfaces of spec.network.interfaces; leave one of the two out")
 	case runtime == "runsc" || runtime == "kata":
 		add(FieldSleep, "the machine can't see the connections of a pod with runtime: %s; leave one of the two out", runtime)
-	case f.String("spec.onLoss") == LossFailover:
+	case fields.PodSpec(f).OnLoss() == LossFailover:
 		add(FieldSleep, "a pod with onLoss: failover runs under a lease, and can't sleep; write onLoss: wait, or leave sleep out")
 	}
 }

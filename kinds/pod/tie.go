@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -19,16 +20,17 @@ import (
 func Parked(o *lifecycle.Object) bool { return maintenance.Parked(o) }
 
 // TiedBy returns the directories that tie the pods of a spec to their machines: those that they write to, if they have onLoss: wait.
-func TiedBy(spec api.Fields) (dirs []string) {
-	waits := spec.String("spec.onLoss") == LossWait || (!spec.Has("spec.onLoss") && HasVolumes(spec))
-	if !waits || spec.Has(FieldTicket) || spec.Has(FieldMachine) || spec.Bool("spec.perMachine") {
+func TiedBy(f api.Fields) (dirs []string) {
+	spec := fields.PodSpec(f)
+	waits := spec.OnLoss() == LossWait || (!spec.HasOnLoss() && HasVolumes(f))
+	if !waits || spec.Parent().HasTicket() || spec.Parent().HasMachine() || fields.DeploymentSpec(f).PerMachine() {
 		return nil
 	}
 
-	for path := range spec { // sorted below
+	for path := range f { // sorted below
 		mount, ok := strings.CutSuffix(path, ".machine")
-		if ok && api.Match("spec.containers.*.mounts.*", mount) && !spec.Bool(mount+".readonly") {
-			dirs = append(dirs, spec.String(path))
+		if ok && api.Match("spec.containers.*.mounts.*", mount) && !f.Bool(mount+".readonly") {
+			dirs = append(dirs, f.String(path))
 		}
 	}
 	slices.Sort(dirs)
@@ -39,7 +41,8 @@ func TiedBy(spec api.Fields) (dirs []string) {
 func (Pods) Ties(c lifecycle.Cluster, key api.Key) bool {
 	return slices.ContainsFunc(c.Users(key), func(o *lifecycle.Object) bool {
 		r := o.Results["pods"]
-		isStopped := r.Phase != lifecycle.PhaseNever && r.Outputs.Int("status.replicas") == 0 // an earlier release has left no ties
+		replicas := fields.DeploymentStatus(r.Outputs).Replicas()
+		isStopped := r.Phase != lifecycle.PhaseNever && replicas == 0 // an earlier release has left no ties
 		hasRun := o.Results["container"].Executor != "" || isStopped || len(r.Outputs.Keys(maintenance.FieldTies)) > 0
 		return !o.Deleted && o.Key.Kind != "Job" && hasRun && len(TiedBy(o.Fields)) > 0
 	})

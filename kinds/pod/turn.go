@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/stepview"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -56,7 +57,7 @@ func (t turn) awaited() bool { return t.needed && !t.given }
 // turnOf returns the state of a pod's turn. A plan shows the end of a move, so each pod has its turn there.
 func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 	t := turn{reason: displacedFor(o, c)}
-	if t.reason == "" || t.reason == standingParked || o.Deleted || o.Fields.Has(FieldMachine) || mountsSharedVolume(o) {
+	if t.reason == "" || t.reason == standingParked || o.Deleted || fields.PodSpecParent(o.Fields).HasMachine() || mountsSharedVolume(o) {
 		return t
 	}
 	parent, ok := deploymentOf(o, c)
@@ -76,7 +77,7 @@ const hearingTime = 5 * time.Second
 
 // displacedFor returns the standing for which a pod should no longer run on its machine, or "".
 func displacedFor(o *lifecycle.Object, c lifecycle.Cluster) string {
-	machine := machineOf(o)
+	machine, preferred := machineOf(o), fields.PodLifecycle(o.Fields)
 	switch {
 	case machine == "" || isAnchored(o, c):
 		return ""
@@ -86,7 +87,7 @@ func displacedFor(o *lifecycle.Object, c lifecycle.Cluster) string {
 		return standingParked
 	case maintenance.Drained(c, machine):
 		return StandingDrained
-	case o.Fields.Has(FieldPrefer) && o.Fields.String(FieldPrefer) != machine && !HasVolumes(o.Fields):
+	case preferred.HasMachine() && preferred.Machine() != machine && !HasVolumes(o.Fields):
 		return standingUnwanted
 	}
 	return ""
@@ -99,13 +100,13 @@ func mountsSharedVolume(o *lifecycle.Object) bool {
 
 // deploymentOf returns the live deployment that has made a pod.
 func deploymentOf(o *lifecycle.Object, c lifecycle.Cluster) (*lifecycle.Object, bool) {
-	name := o.Fields.String(fieldParent)
+	name := fields.PodSpecParent(o.Fields).Object()
 	key := api.Key{Kind: "Deployment", Namespace: o.Key.Namespace, Name: name[strings.LastIndex(name, "/")+1:]}
 	if key.String() != name {
 		return nil, false
 	}
 	parent, ok := c.Object(key)
-	return parent, ok && !parent.Deleted && parent.ID == o.Fields.String("spec.parent.id")
+	return parent, ok && !parent.Deleted && parent.ID == fields.PodSpecParent(o.Fields).ID()
 }
 
 // givesTurns reports whether a deployment records its decisions. One that can't write a pod doesn't, and must not hold up a drain.
@@ -127,9 +128,9 @@ func standIns(o *lifecycle.Object, c lifecycle.Cluster) (machines []string) {
 	}
 
 	parent, _ := deploymentOf(o, c)
-	replicas := parent.Results["pods"].Outputs.Int("status.replicas")
+	replicas := fields.DeploymentStatus(parent.Results["pods"].Outputs).Replicas()
 	for _, sibling := range c.Children(parent, "deployment") {
-		if s := sibling.Object; s.Key != o.Key && s.Fields.Int(fieldSlot) >= replicas {
+		if s := sibling.Object; s.Key != o.Key && fields.PodSpecParent(s.Fields).Slot() >= replicas {
 			machines = append(machines, machineOf(s))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -24,14 +25,14 @@ const (
 // Worked reports whether a container has exited with 0 after real work. f holds the spec and the status of its pod.
 func Worked(f api.Fields, e host.Exit) bool {
 	decides := func(p Probe) bool { return p.Name != ProbeLiveness }
-	failsProbes := !f.Bool("status.ready") && slices.ContainsFunc(Probes(f, e.Container), decides)
+	failsProbes := !fields.PodStatus(f).Ready() && slices.ContainsFunc(Probes(f, e.Container), decides)
 	return isFullRun(f, e) && !failsProbes
 }
 
 // isFullRun reports whether a container has exited with 0, and not too soon.
 func isFullRun(spec api.Fields, e host.Exit) bool {
-	at, least := api.Child("spec.containers", e.Container), minWork
-	if len(spec.Keys(at+".ports")) > 0 || spec.Has(at+".imagePort") {
+	container, least := containersOf(spec).Get(e.Container), minWork
+	if container.Ports().Len() > 0 || container.HasImagePort() {
 		least = minService
 	}
 	return e.Code == 0 && !e.Started.IsZero() && e.At.Sub(e.Started) >= least

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
 )
 
 // The engine derives the fields of a pod at each evaluation.
@@ -25,5 +26,19 @@ func BenchmarkDerive(b *testing.B) {
 				derive(o, c)
 			}
 		})
+	}
+}
+
+// Services and names ask for the entry of a pod at each of its changes.
+func BenchmarkEntry(b *testing.B) {
+	g, err := lifecycle.NewGraph("Pod", Kind().Targets, Kind().Loops)
+	if err != nil {
+		b.Fatal(err)
+	}
+	o := podOn("a", "fd00::a:0:1", "a")
+	o.Fields = effective(api.Fields{"spec.containers.app.ports.http": "8080", "spec.labels.app": `"web"`})
+	b.ReportAllocs()
+	for b.Loop() {
+		Entry(o, g)
 	}
 }

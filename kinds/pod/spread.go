@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,9 +8,12 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/internal/spec/stepview"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
+
+// This file has both forms of anti-affinity: pods with one spread key prefer different machines, and those of spec.apart need them.
 
 const (
 	// fieldApart names a group of pods that never share a machine.
@@ -22,18 +24,20 @@ const (
 	fieldSlot     = "spec.parent.slot"
 )
 
-// Kin returns a key for the pods of a spec. Pods with the same key should not fail together. The key is their group of
+// Kin returns the spread key of the pods of a spec. Pods with the same key should not fail together. The key is their group of
 // spec.apart, or else their images, in any version. It is "" for pods that run on every machine, or only once.
 func Kin(f api.Fields) string {
-	if f.Has(FieldMachine) || f.Has(FieldTicket) || f.Bool("spec.perMachine") {
+	spec := fields.PodSpec(f)
+	if spec.Parent().HasMachine() || spec.Parent().HasTicket() || fields.DeploymentSpec(f).PerMachine() {
 		return ""
 	}
-	if group := f.String(fieldApart); group != "" {
+	if group := spec.Apart(); group != "" {
 		return "apart:" + group
 	}
+
 	var images []string
-	for _, name := range f.Keys("spec.containers") {
-		image, _, _ := strings.Cut(f.String(api.Child("spec.containers", name)+".image"), "@")
+	for _, container := range spec.Containers().All() {
+		image, _, _ := strings.Cut(container.Image(), "@")
 		if tag := strings.LastIndexByte(image, ':'); tag > strings.LastIndexByte(image, '/') {
 			image = image[:tag]
 		}
@@ -48,37 +52,44 @@ func peek(v lifecycle.View, pod api.Key) (*lifecycle.Object, bool) {
 	return stepview.Peek(v.Cluster(), pod)
 }
 
-// countKin tells the scheduler where the kin of a pod are. The pod may also be a deployment, with the slot of a pod to come.
-// If all its kin are its siblings, the scheduler knows enough.
-func countKin(v lifecycle.View, pod *lifecycle.Object, need *sched.Need, machines []sched.Machine) {
-	kin := sched.Kin{Seed: Kin(pod.Fields)}
-	owner, owners, on := cmp.Or(pod.Fields.String(fieldParent), pod.Key.String()), 0, map[string]int{}
-	for _, o := range stepview.Kin(v.Cluster(), pod.Key.Namespace, kin.Seed) {
+// countSpreadGroup tells the scheduler where the other pods with a pod's spread key are. The pod may also be a deployment, with the
+// slot of a pod to come. If all of them are its siblings, the scheduler knows enough.
+func countSpreadGroup(v lifecycle.View, pod *lifecycle.Object, need *sched.Need, machines []sched.Machine) {
+	key := Kin(pod.Fields)
+	group := sched.Kin{Seed: pod.Key.Namespace + "/" + key}
+	owner, hasOtherOwners, podsOn := Owner(pod), false, map[string]int{}
+	for _, o := range stepview.Kin(v.Cluster(), pod.Key.Namespace, key) {
 		if o.Key != pod.Key {
-			on[machineOf(o)]++
+			podsOn[machineOf(o)]++
 		}
-		if o.Fields.Has(fieldParent) || o.Fields.String("lifecycle.target") == api.TargetStopped {
+		if fields.PodSpecParent(o.Fields).HasObject() || fields.PodLifecycle(o.Fields).Target() == api.TargetStopped {
 			continue
 		}
+
 		if o.Key.String() == owner {
-			kin.Rank = kin.Total + int(pod.Fields.Int("spec.parent.slot"))
+			group.Rank = group.Total + int(fields.PodSpecParent(pod.Fields).Slot())
 		} else {
-			owners++
+			hasOtherOwners = true
 		}
-		if o.Fields.Has("spec.replicas") {
-			kin.Total += int(o.Fields.Int("spec.replicas"))
+		if spec := fields.DeploymentSpec(o.Fields); spec.HasReplicas() {
+			group.Total += int(spec.Replicas())
 		} else {
-			kin.Total++
+			group.Total++
 		}
 	}
-	if owners == 0 {
+	if !hasOtherOwners {
 		return
 	}
-	kin.Seed = pod.Key.Namespace + "/" + kin.Seed
-	need.Kin = kin
+
+	need.Kin = group
 	for i := range machines {
-		machines[i].Kin = on[machines[i].Name]
+		machines[i].Kin = podsOn[machines[i].Name]
 	}
+}
+
+// countKin is [countSpreadGroup].
+func countKin(v lifecycle.View, pod *lifecycle.Object, need *sched.Need, machines []sched.Machine) {
+	countSpreadGroup(v, pod, need, machines)
 }
 
 func machineOf(o *lifecycle.Object) string {
@@ -88,7 +99,7 @@ func machineOf(o *lifecycle.Object) string {
 
 // byApart lists the pods that are not deleted by their group of spec.apart, as NAMESPACE/GROUP.
 var byApart = lookup.Index{Name: "apart", Terms: func(o *lifecycle.Object) []string {
-	if group := o.Fields.String(fieldApart); group != "" && !o.Deleted {
+	if group := fields.PodSpec(o.Fields).Apart(); group != "" && !o.Deleted {
 		return []string{o.Key.Namespace + "/" + group}
 	}
 	return nil
@@ -107,7 +118,7 @@ func rivals(v lifecycle.View, pod api.Key, group string) []*lifecycle.Object {
 // admittedOn returns the machine that has admitted a pod as the only one of its group, or "".
 func admittedOn(o *lifecycle.Object) string {
 	status := o.Select(admittedApart, "status.admission.machine")
-	if machine := machineOf(o); status[admittedApart] == o.Fields[fieldApart] && status.String("status.admission.machine") == machine {
+	if machine := machineOf(o); status[admittedApart] == o.Fields[fieldApart] && fields.PodStatusAdmission(status).Machine() == machine {
 		return machine
 	}
 	return ""
@@ -116,7 +127,7 @@ func admittedOn(o *lifecycle.Object) string {
 // keepApart refuses the machines that have another pod of the pod's group. If two pods are on one machine, the one that
 // the machine has admitted stays, or else the first by name.
 func keepApart(v lifecycle.View, pod *lifecycle.Object, need *sched.Need) {
-	for _, o := range rivals(v, pod.Key, pod.Fields.String(fieldApart)) {
+	for _, o := range rivals(v, pod.Key, fields.PodSpec(pod.Fields).Apart()) {
 		machine := machineOf(o)
 		yields := machine != machineOf(pod) || admittedOn(o) != "" || (admittedOn(pod) == "" && o.Key.Compare(pod.Key) < 0)
 		if machine != "" && yields {
@@ -125,10 +136,10 @@ func keepApart(v lifecycle.View, pod *lifecycle.Object, need *sched.Need) {
 	}
 }
 
-// apartHere returns why this machine can't admit a pod beside the others of its group, or "".
-func apartHere(v lifecycle.View, in lifecycle.Inputs) string {
-	for _, o := range rivals(v, in.Key, in.Fields.String(fieldApart)) {
-		if admittedOn(o) == in.Machine {
+// apartOn returns why a machine can't admit a pod beside the others of its group, or "".
+func apartOn(v lifecycle.View, machine string, pod api.Key, group string) string {
+	for _, o := range rivals(v, pod, group) {
+		if admittedOn(o) == machine {
 			return apartFrom(o)
 		}
 	}
@@ -136,5 +147,5 @@ func apartHere(v lifecycle.View, in lifecycle.Inputs) string {
 }
 
 func apartFrom(o *lifecycle.Object) string {
-	return fmt.Sprintf("runs %s, and the pods with apart: %s need a machine each", o.Key, o.Fields.String(fieldApart))
+	return fmt.Sprintf("runs %s, and the pods with apart: %s need a machine each", o.Key, fields.PodSpec(o.Fields).Apart())
 }
