@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -69,7 +70,7 @@ func shrunkVolumes(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 			continue
 		}
 
-		switch from, to := v.Fields.Bytes("spec.size"), need.Fields.Bytes("spec.size"); {
+		switch from, to := fields.VolumeSpec(v.Fields).Size(), fields.VolumeSpec(need.Fields).Size(); {
 		case to >= from:
 		case to == 0:
 			list = append(list, fmt.Sprintf("%s keeps its limit of %s until it moves, and nothing reports when it is full; "+
@@ -159,6 +160,6 @@ func isUnused(d *lifecycle.Draft, v *lifecycle.Object) bool {
 	}
 
 	return !v.Deleted && !slices.ContainsFunc(d.Cluster.Users(v.Key), func(user *lifecycle.Object) bool {
-		return !user.Deleted && !edited[user.Key.String()] && !edited[user.Fields.String("spec.parent.object")]
+		return !user.Deleted && !edited[user.Key.String()] && !edited[fields.PodSpec(user.Fields).Parent().Object()]
 	})
 }

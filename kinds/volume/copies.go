@@ -5,56 +5,39 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 )
 
-// This file decides which copies are good enough for a failover, and when the next one is due.
+// This file makes the periodic copies, and decides which copies are good enough for a failover.
 
-// StepCopy is the step that brings the copies up to date.
-const StepCopy = "copy"
-
-// Outputs of the step copy.
-const (
-	// fieldEarly exists while the copies are from before a pod was first ready.
-	fieldEarly = "status.loops." + loopVolume + ".early"
-	// fieldFirst is when the first later copy began.
-	fieldFirst = "status.loops." + loopVolume + ".first"
-	// fieldLast names the shutdown after which the home has tried to send a last copy, and then the machines that have got it.
-	fieldLast = "status.loops." + loopVolume + ".last"
-)
-
-// Derived fields that the step copy reads. A volume in use has neither.
-const (
-	derivedUnused   = "unused"
-	derivedShutdown = "shutdown"
-)
-
-// derivedFromLast tells the step hold that it continues from the last copy of a shutdown.
-const derivedFromLast = "next.last"
-
-func deriveCopies(c lifecycle.Cluster, s State, next Request, f api.Fields) {
-	if down := shutdownOf(c, s); down.Stopped {
-		f[derivedShutdown] = api.Str(lastCopyTag(s, down))
-		if holders, _ := lastCopies(s, down); next.From == host.FromCopy && slices.Contains(holders, next.Machine) && maintenance.Supported(c) {
-			f[derivedFromLast] = "true"
-		}
+// lastRound returns [copyRound.Shutdown], and whether the next home continues from the last copy of that shutdown.
+func lastRound(c lifecycle.Cluster, s State, next nextHome) (shutdown string, fromLastCopy bool) {
+	down := shutdownOf(c, s)
+	if !down.Stopped {
+		return "", false
 	}
+	holders, _ := lastCopies(s, down)
+	return lastCopyTag(s, down), next.fromCopy() && slices.Contains(holders, next.machine()) && maintenance.Supported(c)
+}
 
-	isFirst := !s.Status.Has("status.copied") || s.Status.Has(fieldEarly)
-	if isFirst && !s.Claim.Sync && !slices.ContainsFunc(c.Users(s.Key), hasStarted) && maintenance.Supported(c) {
-		f[derivedUnused] = "true"
-	}
+// neverUsed returns [copyRound.Unused].
+func neverUsed(c lifecycle.Cluster, s State) bool {
+	isFirst := !s.status().HasCopied() || s.Status.Has(fieldEarly)
+	return isFirst && !s.Claim.Sync && !slices.ContainsFunc(c.Users(s.Key), hasStarted) && maintenance.Supported(c)
 }
 
 // hasStarted reports whether an object is a pod that is ready, has ended, or runs and is not meant to become ready.
 func hasStarted(o *lifecycle.Object) bool {
-	if o.Fields.String("lifecycle.target") == api.TargetRunning {
+	if fields.PodLifecycle(o.Fields).Target() == api.TargetRunning {
 		return o.Results["container"].Phase == lifecycle.PhaseDone
 	}
 	return o.Results["ready"].Phase == lifecycle.PhaseDone
@@ -77,8 +60,8 @@ func lastCopyTag(s State, down host.Shutdown) string { return fmt.Sprint(s.Versi
 
 // lastCopies returns the machines that have got the last copy of a shutdown, and whether the home has tried to send that.
 func lastCopies(s State, down host.Shutdown) (machines []string, tried bool) {
-	last := s.copies(fieldLast)
-	if len(last) == 0 || last[0] != lastCopyTag(s, down) {
+	last := s.Status.Strings(fieldLast)
+	if !s.keepsCopies() || len(last) == 0 || last[0] != lastCopyTag(s, down) {
 		return nil, false
 	}
 	return last[1:], true
@@ -91,56 +74,96 @@ func OwesLastCopy(o *lifecycle.Object, down host.Shutdown) bool {
 	}
 	s := Of(o)
 	_, tried := lastCopies(s, down)
-	return !tried && s.Fields.Int("spec.copies") > 0
+	return !tried && s.spec().Copies() > 0
+}
+
+// copyAll is the step copy.
+func copyAll(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	r, last := codec.Decode[copyReads](in.Fields), codec.Decode[copyStatus](in.Previous)
+	if r.Partners.Present {
+		return syncCopy(ctx, h, in, r, last)
+	}
+
+	out := last
+	if last.Sync.State != "" { // a synchronous copy is of no use once sync is off
+		out = copyStatus{}
+	}
+
+	var copied, failed []string
+	for _, machine := range r.Assigned {
+		err := sendCopy(ctx, h, r.volume(in), machine, r.Shutdown != "")
+		out.Full = noteRoom(out.Full, machine, err)
+		if err != nil {
+			failed = append(failed, err.Error())
+		} else {
+			copied = append(copied, machine)
+		}
+	}
+	out = noteCopies(out, copied, r.Unused, in.Now)
+	out.Last = lastCopyRecord(last.Last.Strings(), r.Shutdown, copied)
+	if len(failed) > 0 {
+		return nil, &lifecycle.Error{Code: api.StepFailed, Message: strings.Join(failed, "; "), Outputs: codec.Encode(out)}
+	}
+
+	// Fewer copies give the full machines another chance. If each success did, a group could alternate between two of them forever.
+	if len(copied) > 0 && len(copied) < len(last.Copied.Strings()) {
+		out.Full = nil
+	}
+	return codec.Encode(out), nil
 }
 
 // lastAttempts is how often the last copy is tried. The machine is off before the step could be retried.
 const lastAttempts = 3
 
-func sendCopy(ctx context.Context, h stephost.Host, in lifecycle.Inputs, machine string) (err error) {
+func sendCopy(ctx context.Context, h stephost.Host, v host.Volume, machine string, isLast bool) (err error) {
 	for range lastAttempts {
-		_, err = h.Volumes().Send(ctx, input(in), host.Send{To: machine})
-		if err == nil || !in.Fields.Has(derivedShutdown) {
+		_, err = h.Volumes().Send(ctx, v, host.Send{To: machine})
+		if err == nil || !isLast {
 			break
 		}
 	}
 	return err
 }
 
-// noteCopies records whether a round of copies was a shutdown's last one, or came before the volume's first use.
-func noteCopies(out lifecycle.Outputs, in lifecycle.Inputs, copied []string) {
-	delete(out, fieldLast)
-	if tag := in.Fields.String(derivedShutdown); tag != "" {
-		last := in.Previous.Strings(fieldLast)
-		if len(copied) > 0 || len(last) == 0 || last[0] != tag { // a failed repetition leaves the copies as they are
-			last = append([]string{tag}, copied...)
-		}
-		out[fieldLast] = api.List(last...)
-	}
+func rawList(items ...string) codec.Raw { return codec.Raw(api.List(items...)) }
+
+// noteCopies records the machines that have got a round of copies, and whether that came before the volume's first use.
+func noteCopies(out copyStatus, copied []string, unused bool, now time.Time) copyStatus {
 	if len(copied) == 0 {
-		return
+		return out
 	}
 
 	switch {
-	case in.Fields.Has(derivedUnused):
-		out[fieldEarly] = "true"
-	case out.Has(fieldEarly) || !out.Has("status.copied"):
-		delete(out, fieldEarly)
-		out[fieldFirst] = api.Time(in.Now)
+	case unused:
+		out.Early = "true"
+	case out.Early != "" || out.Copied == "":
+		out.Early, out.First = "", now
 	}
-	out["status.copied"] = api.List(copied...)
+	out.Copied = rawList(copied...)
+	return out
+}
+
+// lastCopyRecord returns [portableCopies.Last] after a round of copies.
+func lastCopyRecord(before []string, shutdown string, copied []string) codec.Raw {
+	switch {
+	case shutdown == "":
+		return ""
+	case len(copied) == 0 && len(before) > 0 && before[0] == shutdown: // a failed repetition leaves the copies as they are
+		return rawList(before...)
+	}
+	return rawList(append([]string{shutdown}, copied...)...)
 }
 
 // firstPause is the time between the first copies. It doubles up to spec.every, since a program sets up its data after its start.
 const firstPause = 5 * time.Second
 
 // Every returns the time between two updates of the copies of a volume with these fields.
-func Every(f api.Fields) time.Duration { return cmp.Or(f.Duration("spec.every"), defaultEvery) }
+func Every(f api.Fields) time.Duration { return cmp.Or(fields.VolumeSpec(f).Every(), defaultEvery) }
 
 // nextCopy implements [lifecycle.Step.Next].
 func nextCopy(f api.Fields, last time.Time) time.Time {
-	if f.Has(fieldSyncState) {
-		return last.Add(syncPause(f))
+	if sync := fields.VolumeStatus(f).Loops().Volume().Sync(); sync.HasState() {
+		return last.Add(syncPause(sync.State()))
 	}
 	pause := Every(f)
 	if f.Has(fieldFirst) {
@@ -149,14 +172,14 @@ func nextCopy(f api.Fields, last time.Time) time.Time {
 	return last.Add(pause)
 }
 
-// heirs returns the machines that have data from which a volume may continue by itself, best first.
-func heirs(c lifecycle.Cluster, s State) []string {
+// failoverCandidates returns the machines that have data from which a volume may continue by itself, best first.
+func failoverCandidates(c lifecycle.Cluster, s State) []string {
 	switch {
 	case s.Claim.Sync && !s.Held():
-		return s.givers()
-	case s.Claim.Sync && s.Status.Has(fieldSyncState):
-		return slices.DeleteFunc(slices.Clone(s.copies("status.copied")), func(machine string) bool { return machine == s.Claim.Machine })
-	case s.Claim.Sync || s.Sync || s.Status.Has(fieldSyncState): // the copies are of the other type
+		return s.moveSources()
+	case s.Claim.Sync && s.syncStatus().HasState():
+		return slices.DeleteFunc(s.copied(), func(machine string) bool { return machine == s.Claim.Machine })
+	case s.Claim.Sync || s.Sync || s.syncStatus().HasState(): // the copies are of the other type
 		return nil
 	}
 
@@ -167,13 +190,13 @@ func heirs(c lifecycle.Cluster, s State) []string {
 	if s.Status.Has(fieldEarly) {
 		return nil
 	}
-	return append(s.givers(), s.copies("status.copied")...)
+	return append(s.moveSources(), s.copied()...)
 }
 
 // unfitCopies returns why a volume must not fail over to the copies that it has, or "".
 func unfitCopies(c lifecycle.Cluster, s State) string {
 	switch {
-	case len(heirs(c, s)) > 0:
+	case len(failoverCandidates(c, s)) > 0:
 		return ""
 	case s.Sync || s.Claim.Sync:
 		return fmt.Sprintf("no copy of %s is in sync", s.Key)
@@ -191,5 +214,5 @@ func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
 		return false
 	}
 	s := In(c, o)
-	return s.Claim.Leased && !c.Member(s.Claim.Machine).Alive && slices.Contains(heirs(c, s), machine)
+	return s.Claim.Leased && !c.Member(s.Claim.Machine).Alive && slices.Contains(failoverCandidates(c, s), machine)
 }

@@ -34,7 +34,7 @@ func (s State) patienceEnd(home lifecycle.Member) time.Time {
 	return home.Since.Add(s.grace() + PeerPatience)
 }
 
-// LosesWrites reports whether a failover of a volume may lose writes. After a shutdown, only the last copy is an heir.
+// LosesWrites reports whether a failover of a volume may lose writes. After a shutdown, only the last copy may take over.
 func LosesWrites(c lifecycle.Cluster, s State) bool {
 	return !s.Claim.Sync && shutdownOf(c, s).ID == 0
 }

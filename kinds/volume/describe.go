@@ -7,19 +7,20 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
 // describeUse implements [lifecycle.Explainer.Describe].
 func describeUse(s *lifecycle.Scene, of lifecycle.Subject) []string {
-	status, copies, backup := of.Object.Status(), "it has no copy", "it has no backup"
-	if machines := status.Strings("status.copied"); len(machines) > 0 {
+	status, copies, backup := fields.VolumeStatus(of.Object.Status()), "it has no copy", "it has no backup"
+	if machines := status.Copied(); len(machines) > 0 {
 		copies = "its newest copy is on " + finding.List(machines)
 	}
 	if Of(of.Object).Claim.Sync {
 		copies = describeSync(s, of)
 	}
-	if at := status.Time("status.backup.time"); !at.IsZero() {
+	if at := status.Backup().Time(); !at.IsZero() {
 		backup = fmt.Sprintf("its last backup began %s ago", s.Ago(at))
 	}
 
@@ -32,23 +33,24 @@ func describeUse(s *lifecycle.Scene, of lifecycle.Subject) []string {
 
 // describeProtection returns clauses about the settings of copies and backups, including the defaults that surprise people.
 func describeProtection(f api.Fields) (clauses []string) {
-	if f.Int("spec.copies") > 0 && f.Has("spec.every") && !f.Bool("spec.sync") {
-		clauses = append(clauses, "its copies are updated every "+f.String("spec.every"))
+	spec, backup := fields.VolumeSpec(f), fields.VolumeSpec(f).Backup()
+	if spec.Copies() > 0 && spec.HasEvery() && !spec.Sync() {
+		clauses = append(clauses, "its copies are updated every "+f.String("spec.every")) // as the person wrote it
 	}
-	if f.Int("spec.copies") > 0 && !leased(f) {
+	if spec.Copies() > 0 && !leased(f) {
 		clauses = append(clauses, "without onLoss: failover, it does not continue from a copy by itself")
 	}
-	if !f.Has("spec.backup.to") {
+	if !backup.HasTo() {
 		return clauses
 	}
 
 	when := "only on request, since they have no schedule"
-	if f.Has("spec.backup.schedule") {
-		when = fmt.Sprintf("at %q (%s)", f.String("spec.backup.schedule"), cmp.Or(f.String("spec.backup.timeZone"), "UTC"))
+	if backup.HasSchedule() {
+		when = fmt.Sprintf("at %q (%s)", backup.Schedule(), cmp.Or(backup.TimeZone(), "UTC"))
 	}
 	var periods []string
-	for _, period := range f.Keys("spec.backup.keep") {
-		periods = append(periods, fmt.Sprintf("%s: %d", period, f.Int(api.Child("spec.backup.keep", period))))
+	for period, n := range backup.Keep().All() {
+		periods = append(periods, fmt.Sprintf("%s: %d", period, n))
 	}
 	kept := "without backup.keep, none is ever deleted"
 	if len(periods) > 0 {

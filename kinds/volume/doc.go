@@ -1,11 +1,24 @@
 // Package volume defines the kind Volume: data that has one home, and that pods follow.
 //
-// A claim names a volume's home and the version of its data. Each machine publishes the newest claim on its disk,
-// and the newest of all wins. The steps on the executor only say where the data should be. The home's disk decides
-// whether it moves; see package volumes/record. Volumes that pods use together form a group, and follow its first
-// volume.
+// Start with states.go. It has the volume's states, what leads from one to the next, and the conditions of a failover.
 //
-// A round sends the changes to another machine. A spare keeps a copy. The heir is the machine that a failover chooses.
+//	facts.go, group.go    what those decisions know
+//	derive.go, reads.go   what each step reads        status.go has what it writes
+//	kind.go               the steps, in order         scheduler.go, hold.go, copies.go, move.go, sync.go and backup.go do their work
 //
-// Start with [Kind].
+// volume.go is the table of fields, and explain.go begins the findings.
+//
+// The steps on the executor only say where the data should be. The home's disk decides whether it moves; see package volumes/record.
+//
+// # Terms
+//
+//   - The home is the machine that has the data. The target is the one that should have it.
+//   - A claim names a volume's home and the version of its data. Each machine publishes the newest claim on its disk, and the newest
+//     of all wins.
+//   - A request is a person's choice of a home, and perhaps of other data. It expires when the data moves or is replaced.
+//   - A group is the volumes that pods use together. They follow the first one, their leader.
+//   - A round sends the changes to another machine.
+//   - A spare is a machine that keeps a copy. The standby is the one that a failover chooses, and the partner the one that gets each
+//     write of a synchronous volume.
+//   - A conversion turns sync on or off.
 package volume

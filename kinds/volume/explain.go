@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -47,7 +48,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 func serves(of lifecycle.Subject) bool {
 	hold, _ := of.Eval.Step(StepHold)
 	return hold.State == lifecycle.StateDone && !slices.ContainsFunc(of.Eval.Steps, func(s lifecycle.StepState) bool {
-		return fails(s) && !slices.Contains([]string{"spread", "copy", stepCatchUp, stepPrefetch, "backup", "timely"}, s.Step)
+		return fails(s) && !slices.Contains([]string{stepSpread, StepCopy, stepCatchUp, stepPrefetch, stepBackup, stepTimely}, s.Step)
 	})
 }
 
@@ -63,13 +64,13 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		}
 	}
 
-	if of.Works() && o.Fields.Has("spec.backup.to") && !v.Status.Has("status.backup.time") {
+	if of.Works() && fields.VolumeSpec(o.Fields).Backup().HasTo() && !v.status().Backup().HasTime() {
 		sentence, advice := fmt.Sprintf("%s has no backup yet", o.Key), "Wait for its schedule"
-		if !o.Fields.Has("spec.backup.schedule") {
+		if !fields.VolumeSpec(o.Fields).Backup().HasSchedule() {
 			sentence, advice = sentence+", and no schedule that would make one", "Set backup.schedule"
 		}
 		list = append(list, finding.Finding{
-			Code: noBackupYet, Severity: finding.Notice, Since: v.Status.Time("status.backup.opened"), Sentence: sentence,
+			Code: noBackupYet, Severity: finding.Notice, Since: v.status().Backup().Opened(), Sentence: sentence,
 			Remedy: finding.Run(advice+", or make one now with %s.", "peer volume backup "+o.Key.String()),
 		})
 	}
@@ -81,12 +82,12 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 // ofUnused returns the hints about a volume that nothing needs.
 func ofUnused(o *lifecycle.Object) (list []finding.Finding) {
-	if owner := o.Fields.String(FieldOwner); owner != "" { // the data may be the only copy, so the remedy has no command
+	if owner := fields.VolumeSpec(o.Fields).Owner(); owner != "" { // the data may be the only copy, so the remedy has no command
 		list = append(list, finding.Hint(volumeKept,
 			fmt.Sprintf("%s has outlived its pod of %s, and keeps its data and its space until a person deletes it", o.Key, owner),
 			finding.Advise("Keep it if that pod may return, as after scaling up or undoing a rename: the pod continues with this data.")))
 	}
-	if o.Fields.Has("spec.backup.schedule") {
+	if fields.VolumeSpec(o.Fields).Backup().HasSchedule() {
 		list = append(list, finding.Hint(backupOfUnused, fmt.Sprintf("no pod mounts %s now, so its backups get no new data", o.Key),
 			finding.Advise("If the program keeps its data elsewhere now, mount this volume again, or back up the other place.")))
 	}
@@ -128,7 +129,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			f.Object, f.Code, f.Severity, f.Blocks = user.Object.Key, api.VolumeFailed, finding.Critical, true
 			f.Sentence = fmt.Sprintf("%s can't read or write %s", user.Object.Key, key)
 			f.Effect, f.Explains = fmt.Sprintf("%s can't use its data", user.Object.Key), finding.Failing
-		case v.Object.Results["limit"].Code == api.VolumeFull:
+		case v.Object.Results[stepLimit].Code == api.VolumeFull:
 			f.Explains = finding.Failing
 		case v.Eval.Verdict == lifecycle.Progressing:
 			f.Severity = finding.Notice
@@ -158,8 +159,8 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 // leftBehind reports a volume that an object's spec no longer declares under its name, if the object has got a new one since.
 // needs are its volumes now.
 func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []finding.Finding {
-	names := user.Fields.Keys("spec.volumes")
-	if len(names) == 0 || user.Fields.Has("spec.parent.object") {
+	names := fields.PodSpec(user.Fields).Volumes().Keys()
+	if len(names) == 0 || fields.PodSpec(user.Fields).Parent().HasObject() {
 		return nil
 	}
 
@@ -171,7 +172,8 @@ func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []f
 
 	for _, old := range s.In(table.Name, user.Key.Namespace) {
 		declared := func(name string) bool { return strings.HasSuffix(old.Key.Name, "-"+name) }
-		if old.Fields.String(FieldOwner) != user.Key.String() || slices.ContainsFunc(names, declared) || len(s.Cluster.Users(old.Key)) > 0 {
+		owner := fields.VolumeSpec(old.Fields).Owner()
+		if owner != user.Key.String() || slices.ContainsFunc(names, declared) || len(s.Cluster.Users(old.Key)) > 0 {
 			continue
 		}
 
@@ -198,7 +200,7 @@ func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []f
 
 func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o := of.Object
-	if step.Step == StepCopy || step.Step == "spread" {
+	if step.Step == StepCopy || step.Step == stepSpread {
 		f.Root = copiesRoot(o.Key)
 	}
 	if refined, ok := syncCause(s, of, step, f); ok {
@@ -213,13 +215,13 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 		f.Sentence = fmt.Sprintf("%s: %s on %s: %s", o.Key, step.Step, step.Machine, step.Message)
 		f.Remedy = finding.Advise("Free some space, lower the size, or choose another machine with `peer volume move`. " +
 			"`peer volume ls` lists snapshots and other data that you could discard.")
-	case step.Code == api.VolumeLost && o.Status().Has("status.silent"):
+	case step.Code == api.VolumeLost && fields.VolumeStatus(o.Status()).HasSilent():
 		f.Remedy = finding.Advise("Bring %s back, if you can. Otherwise continue from a backup with `peer volume restore`.", Of(o).Claim.Machine)
-	case step.Code == api.VolumeLost && step.Step == StepHold && Of(o).Request.From == "" && !o.Status().Has("status.lost"):
+	case step.Code == api.VolumeLost && step.Step == StepHold && Of(o).Request.From == "" && !fields.VolumeStatus(o.Status()).HasLost():
 		f.Sentence = fmt.Sprintf("%s must be restored, unless a disk of %s is not mounted; %s", o.Key, step.Machine, step.Message)
 	case step.Code == api.VolumeUnplaced:
 		f.Sentence += lastRefusal(o)
-		if step.Step == "spread" {
+		if step.Step == stepSpread {
 			f.Remedy = finding.Advise("A copy must be where the volume's pods could run. Add or resume a machine that suits them, " +
 				"ask for less in their spec, or lower the volume's copies.")
 		}
@@ -228,7 +230,7 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 			"peer volume backup "+o.Key.String())
 	case step.Code == api.VolumeFull:
 		f.Sentence = fmt.Sprintf("%s on %s: %s", o.Key, step.Machine, step.Message)
-	case step.Step == StepHold && step.State == lifecycle.StateRunning && o.Status().Has("status.silent"):
+	case step.Step == StepHold && step.State == lifecycle.StateRunning && fields.VolumeStatus(o.Status()).HasSilent():
 		f.Sentence = fmt.Sprintf("%s is failing over to the copy on %s, and waits for the lease of %s to expire",
 			o.Key, step.Machine, Of(o).Claim.Machine)
 		f.Remedy = finding.Remedy{}
@@ -243,13 +245,13 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		return "a rollback with data waits for that machine, so it does not fail over",
 			finding.Run("Bring "+home+" back. To give up the rollback, and keep the newer data, run %s.", "peer volume cancel "+v.Key.String())
 	}
-	if r := of.Object.Results["schedule"]; r.Code == api.VolumeUnplaced && v.Claim.Leased {
+	if r := of.Object.Results[stepSchedule]; r.Code == api.VolumeUnplaced && v.Claim.Leased {
 		return r.Message, finding.ForCode(r.Code)
 	}
-	if v.Claim.Sync && len(heirs(s.Cluster, v)) == 0 {
+	if v.Claim.Sync && len(failoverCandidates(s.Cluster, v)) == 0 {
 		return "it waits, since no copy is in sync", finding.Advise("Bring %s back. If it is lost and switched off, %s", home, recoverAnyway)
 	}
-	if !v.Claim.Leased || !v.Status.Has("status.copied") {
+	if !v.Claim.Leased || !v.status().HasCopied() {
 		return "its data is there", finding.Advise("Bring the machine back. If it is lost and switched off, continue from a copy with " +
 			"`peer volume recover`, or from a backup with `peer volume restore`.")
 	}
@@ -260,7 +262,7 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 			return "it waits, since " + why, finding.Advise("Bring %s back. If it is lost, "+
 				"continue with `peer volume recover` from a copy that `peer volume ls` shows, or with `peer volume restore`.", home)
 		}
-		if other.Home() == home && g.heir(other) == "" {
+		if other.Home() == home && g.standby(other) == "" {
 			return fmt.Sprintf("it does not fail over, since no reachable machine has a copy of %s to fail over to", other.Key),
 				finding.Run("Bring back "+home+", or a machine with a copy; %s lists them.", "peer volume ls")
 		}
@@ -288,5 +290,5 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 				finding.Advise("Bring %s back. If it is permanently off, continue from a copy with `peer volume recover`.", home)
 		}
 	}
-	return "it fails over to the copy on " + g.heir(v), finding.Remedy{}
+	return "it fails over to the copy on " + g.standby(v), finding.Remedy{}
 }

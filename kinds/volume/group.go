@@ -2,12 +2,12 @@ package volume
 
 import (
 	"cmp"
-	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -42,7 +42,7 @@ type User struct {
 	Once bool
 }
 
-// Wish restricts the choice of a machine.
+// Wish has the constraints on the choice of a machine.
 type Wish struct {
 	Seed  string // breaks ties
 	Only  string // the only candidate; optional
@@ -55,6 +55,9 @@ type Wish struct {
 	// Barred returns why the volumes rule a machine out, or "". Optional.
 	Barred func(machine string) string
 }
+
+// constraints is the usual term for a [Wish], whose name is released.
+type constraints = Wish
 
 // group is a set of volumes that must be on one machine, because pods use them together.
 type group struct {
@@ -83,7 +86,8 @@ func groupOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) *group {
 		}
 	}
 	for i, u := range g.users {
-		g.users[i].Stuck = u.Stuck || slices.ContainsFunc(g.volumes, func(s State) bool { return s.lost && s.Home() == u.Runs && slices.Contains(u.Volumes, s.Key) })
+		isMissed := func(s State) bool { return s.dataMissing && s.Home() == u.Runs && slices.Contains(u.Volumes, s.Key) }
+		g.users[i].Stuck = u.Stuck || slices.ContainsFunc(g.volumes, isMissed)
 	}
 	slices.SortFunc(g.volumes, func(a, b State) int { return a.Key.Compare(b.Key) })
 	slices.SortFunc(g.users, func(a, b User) int { return a.Pod.Key.Compare(b.Pod.Key) })
@@ -96,106 +100,26 @@ func (g *group) isHome(machine string) bool {
 	return slices.ContainsFunc(g.volumes, func(s State) bool { return s.Home() == machine })
 }
 
-// derive returns the fields that the steps read of the claims, the group and the machines.
-func (g *group) derive() api.Fields {
-	s := g.self
-	f := claimFields("claim", s.Claim)
-	next := g.successor()
-	f["next.machine"], f["next.from"], f["member"] = api.Str(next.Machine), api.Str(next.From), api.Bool(g.c.Belongs(next.Machine))
-	deriveWaits(g.c, s, f)
-	deriveMounts(s, g.users, f)
-	derivePostponed(s, g.volumes, f)
-	deriveSync(s, f)
-	if next.From == host.FromCopy && len(s.tried) > 0 {
-		f["tried"] = api.List(s.tried...)
-	}
-	var causes, running, images, pods []string
-	for _, machine := range append(g.preferred(), s.Home()) {
-		causes = append(causes, machine, fmt.Sprint(g.usable(machine, 0), g.c.Member(machine).Alive))
-		if g.barred(machine) {
-			causes = append(causes, "barred")
-		}
-	}
-	if (draining{g}).stays() {
-		causes = append(causes, "stays")
-	}
-	causes = append(causes, g.full(fullForMove)...)
-	for _, u := range g.users {
-		causes, images = append(causes, u.Demand, fmt.Sprint(u.Stuck)), append(images, u.Images...)
-		pods = append(pods, u.Pod.ID)
-		if u.Runs == s.Claim.Machine && slices.Contains(u.Volumes, s.Key) {
-			running = append(running, u.Pod.Key.String())
-		}
-	}
-	f["group"], f["running"], f["images"] = api.List(append(causes, g.requested())...), api.List(running...), api.List(slices.Compact(slices.Sorted(slices.Values(images)))...)
-	if s.Target() != s.Home() {
-		f["moving"], f["pods"] = "true", api.List(pods...)
-	}
-	if s.Status.Has("status.sent") {
-		f["sent"] = "true"
-	}
-	if s.Fields.Int("spec.copies") > 0 {
-		f["spares"] = api.List(slices.Concat(g.spares(), g.full(fullForCopy), g.refused())...)
-		if machine := g.evacuated(); machine != "" {
-			f[derivedEvacuated] = api.Str(machine)
-		}
-		deriveCopies(g.c, s, next, f)
-	}
-	return f
-}
-
-// lasted reports whether a machine has been silent for some time.
-func (g *group) lasted(m lifecycle.Member, d time.Duration) bool {
-	return maintenance.SilentFor(g.c, m, d)
+// silentFor reports whether a machine has been silent for some time.
+func (g *group) silentFor(machine string, d time.Duration) bool {
+	return maintenance.SilentFor(g.c, g.c.Member(machine), d)
 }
 
 // usable reports whether a machine is not drained, and has not been silent for longer than the patience.
 func (g *group) usable(machine string, patience time.Duration) bool {
 	m, ok := g.c.Follow(api.Key{Kind: "Machine", Name: machine})
-	return !g.lasted(g.c.Member(machine), patience) && ok && m.Fields.String("lifecycle.target") != api.TargetDrained
+	return !g.silentFor(machine, patience) && ok && fields.MachineLifecycle(m.Fields).Target() != api.TargetDrained
 }
 
-// successor returns the machine that should hold the volume now, and the data that it continues from.
-func (g *group) successor() Request {
-	s, stay := g.self, Request{Machine: g.self.Claim.Machine}
-	if s.Request.From != "" {
-		return s.Request
-	}
-	if _, lapsed := s.Restoring(); lapsed {
-		return stay // until a person cancels that
-	}
-	home := g.c.Member(stay.Machine)
-	due := func(v State) bool { return swapsRoles(g.c, v) || g.lasted(home, v.grace()) }
-	if !s.Claim.Leased || !due(s) {
-		return stay
-	}
-	begun := s.Status.Has("status.silent") && s.Status.String("status.machine") != stay.Machine // the lease makes it safe from then on
-	g.c.Ask(stay.Machine)
-	if !home.Silent && !home.Removed && !begun && !swapsRoles(g.c, s) {
-		return stay
-	}
-	if slices.ContainsFunc(g.volumes, func(v State) bool { return v.Home() == stay.Machine && (g.heir(v) == "" || !due(v)) }) {
-		return stay // the pods could not run anyway
-	}
-	if slices.ContainsFunc(g.users, func(u User) bool { return u.Unguarded && u.Runs == stay.Machine }) {
-		return stay // it has not restarted since failover was turned on, so it may still write
-	}
-	waits := func(v State) bool { return v.Home() == stay.Machine && awaitsPeer(g.c, v) }
-	if !begun && (slices.ContainsFunc(g.volumes, waits) || g.nowhere() != "") {
-		return stay
-	}
-	return Request{g.heir(s), host.FromCopy}
-}
-
-// nowhere returns the reason if the pods could not run after a failover, which would then lose writes for nothing.
+// whyPodsCannotFollow returns the reason if the pods could not run after a failover, which would then lose writes for nothing.
 // A drained machine runs the pods of its volumes.
-func (g *group) nowhere() string {
+func (g *group) whyPodsCannotFollow() string {
 	g.c.Follow(api.Key{Kind: "Machine"})
 	g.c.Follow(api.Key{Kind: "Pod"})
-	if heir := g.heir(g.self); heir == "" || !g.usable(heir, 0) && g.suits(heir) {
+	if standby := g.standby(g.self); standby == "" || (!g.usable(standby, 0) && g.suits(standby)) {
 		return ""
 	}
-	_, why := g.essential().fit(Wish{})
+	_, why := g.essential().fit(constraints{})
 	return why
 }
 
@@ -221,16 +145,17 @@ func (g *group) suits(machine string) bool {
 		if !ok || u.Pod.Deleted {
 			continue
 		}
-		if (sched.Machine{Name: machine, Labels: m.Fields.Map("spec.labels")}).Mismatch(u.Require, u.Exclude) != "" {
+		labels := maps.Collect(fields.MachineSpec(m.Fields).Labels().All())
+		if (sched.Machine{Name: machine, Labels: labels}).Mismatch(u.Require, u.Exclude) != "" {
 			return false
 		}
 	}
 	return true
 }
 
-// heir returns the machine to which a volume can fail over, or "". If no copy was usable, the first one is retried.
-func (g *group) heir(s State) (first string) {
-	for _, machine := range heirs(g.c, s) {
+// standby returns the machine to which a volume can fail over, or "". If no copy was usable, the first one is retried.
+func (g *group) standby(s State) (first string) {
+	for _, machine := range failoverCandidates(g.c, s) {
 		if s.Claim.Leased && leased(s.Fields) && g.c.Member(machine).Alive && g.allowed(machine) {
 			first = cmp.Or(first, machine)
 			if !slices.Contains(s.tried, machine) {
@@ -263,11 +188,11 @@ func (g *group) preferred() (list []string) {
 			list = append(list, u.Placed)
 		}
 	}
-	list = slices.Concat(list, []string{first.Home(), first.Target()}, first.copies("status.copies"))
+	list = slices.Concat(list, []string{first.Home(), first.Target()}, first.assigned())
 	return slices.Compact(slices.DeleteFunc(list, func(machine string) bool { return machine == "" }))
 }
 
-func (g *group) fit(w Wish) (machine, why string) {
+func (g *group) fit(w constraints) (machine, why string) {
 	var pods []*lifecycle.Object
 	for _, u := range g.users {
 		if !u.Pod.Deleted {
@@ -282,53 +207,11 @@ func (g *group) fit(w Wish) (machine, why string) {
 	return g.pods.Fit(g.c, pods, w)
 }
 
-// target returns the machine that should have the group's data. If the volume can't move as it should, it also
-// returns the reason.
-func (g *group) target() (machine, why string) {
-	if (draining{g}).stays() {
-		return g.self.Home(), ""
-	}
-	if machine, why = g.choose(); why == "" && machine != g.requested() {
-		machine, why = g.roomier(fullForMove, machine)
-	}
-	for _, u := range g.users {
-		stuck := u.Once || (u.Stuck && !g.barred(u.Runs))                               // a barred machine may lack the pod's secrets
-		if stuck && u.Runs != machine && g.isHome(u.Runs) && g.c.Member(u.Runs).Alive { // or the other pods would stop, and wait for it
-			return u.Runs, fmt.Sprintf("it can't move while %s could not start again; see `peer why %[1]s`", u.Pod.Key)
-		}
-	}
-	return machine, why
-}
-
-func (g *group) choose() (machine, why string) {
-	home := g.self.Home()
-	if !g.c.Member(home).Alive {
-		if why = g.nowhere(); why != "" {
-			why = "it does not fail over, since " + why
-		}
-		return home, why
-	}
-	for _, preferred := range g.preferred() {
-		switch machine, why = g.fit(Wish{Only: preferred}); {
-		case machine != "":
-			return machine, ""
-		case preferred == home && g.usable(home, 0) && draining{g}.tied():
-			return home, fmt.Sprintf("it stays with a directory that its pod writes to, although %s; `peer volume move` parts them", why)
-		case preferred == g.requested() && preferred != home && g.usable(home, 0) && !g.barred(home):
-			return home, fmt.Sprintf("it can't move as requested: %s; `peer volume cancel %s` ends the request", why, g.self.Key)
-		}
-	}
-	if machine, why = g.fit(Wish{}); machine == "" {
-		return home, "it has to move, but " + why
-	}
-	return machine, ""
-}
-
 // Target returns the machine that a volume belongs on, and the reason if it can't move as it should.
 func Target(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) (machine, why string) {
 	g := groupOf(c, pods, o)
 	g.self = g.volumes[0]
-	return g.target()
+	return chooseTarget(g.moveFacts())
 }
 
 // Companions returns the other volumes of a volume's group that still have the same home.
@@ -342,55 +225,11 @@ const sparePatience = 5 * time.Minute
 
 // spares returns the machines that can go on keeping copies, best first.
 func (g *group) spares() (list []string) {
-	chosen := slices.Concat(g.volumes[0].copies("status.copies"), g.self.copies("status.copies"))
+	chosen := slices.Concat(g.volumes[0].assigned(), g.self.assigned())
 	for _, machine := range slices.Concat(oldPartners(g.volumes), chosen, []string{g.evacuated()}) {
 		if machine != "" && machine != g.self.Home() && keepsCopy(g, machine) && g.suits(machine) && !slices.Contains(list, machine) {
 			list = append(list, machine)
 		}
 	}
 	return list
-}
-
-func (g *group) schedule() (lifecycle.Outputs, error) {
-	machine, why := g.volumes[0].Target(), ""
-	if g.leads() || (machine == g.self.Home() && draining{g}.stays()) {
-		machine, why = g.target()
-	} else if !g.usable(machine, 0) {
-		machine, why = g.self.Home(), fmt.Sprintf("it has to be with %s, whose machine is drained, silent or removed", g.volumes[0].Key)
-	} else if !g.allowed(machine) {
-		machine, why = g.self.Home(), fmt.Sprintf("it has to be with %s, whose machine the namespace rules out", g.volumes[0].Key)
-	} else if lack := syncLack(g, machine); lack != "" {
-		machine, why = g.self.Home(), fmt.Sprintf("it has to be with %s, whose machine %s", g.volumes[0].Key, lack)
-	}
-	return decided(lifecycle.Outputs{"status.target": api.Str(machine)}, why)
-}
-
-// spread chooses the machines for the copies.
-func (g *group) spread() (lifecycle.Outputs, error) {
-	want, list := int(g.self.Fields.Int("spec.copies")), g.spares()
-	avoid := append(g.refused(), g.self.Home())
-	for lost := (zoning{g}).lostNear(list); len(list) < want; lost-- {
-		machine, why := zoning{g}.fitCopy(slices.Concat(list, avoid), lost > 0)
-		if machine == "" {
-			return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, fmt.Sprintf("it has %d of %d copies, and %s", len(list), want, why))
-		}
-		list = append(list, machine)
-	}
-	list = zoning{g}.keep(list, want)
-	why := make([]string, want)
-	for i, machine := range list {
-		if g.leads() || !slices.Contains(g.volumes[0].copies("status.copies"), machine) {
-			list[i], why[i] = g.roomier(fullForCopy, machine, slices.Concat(avoid, list)...)
-		}
-	}
-	out := lifecycle.Outputs{"status.copies": api.List(list...)}
-	stays := g.noteEvacuation(out)
-	return decided(out, cmp.Or(append(why, stays)...))
-}
-
-func decided(out lifecycle.Outputs, why string) (lifecycle.Outputs, error) {
-	if why != "" {
-		return nil, &lifecycle.Error{Code: api.VolumeUnplaced, Message: why, Wait: true, Outputs: out}
-	}
-	return out, nil
 }

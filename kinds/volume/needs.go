@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -22,7 +23,7 @@ func SyncLack(c lifecycle.Cluster, machine string) string {
 	switch {
 	case c.Member(machine).Untrusted:
 		return "is a member, and only managers keep synchronous volumes"
-	case !status.Has("status.version"):
+	case !fields.MachineStatus(status).HasVersion():
 		return "has not reported its inventory yet"
 	case features.Lacks(status, features.Sync):
 		return "has a peer that is too old for synchronous volumes (run `peer upgrade`)"
@@ -50,9 +51,9 @@ func syncLack(g *group, machine string) string {
 	due := m.Results["inventory"].Started.Add(sparePatience)
 	for _, s := range g.volumes {
 		switch {
-		case needsSync(s) && s.Home() == machine, s.Claim.Sync && s.Status.String(fieldSyncMachine) == machine:
+		case needsSync(s) && s.Home() == machine, s.Claim.Sync && s.syncStatus().Machine() == machine:
 			return ""
-		case s.Claim.Sync && slices.Contains(s.copies("status.copies"), machine) && g.c.Now().Before(due):
+		case s.Claim.Sync && slices.Contains(s.assigned(), machine) && g.c.Now().Before(due):
 			g.c.WakeAt(due)
 			return ""
 		}
@@ -64,7 +65,7 @@ func syncLack(g *group, machine string) string {
 func CheckNoSyncOn(c lifecycle.Cluster, machine, requirement string) *api.Error {
 	for _, o := range c.Objects(table.Name) {
 		s := In(c, o)
-		if !o.Deleted && needsSync(s) && (s.Wants(machine) || s.Status.String(fieldSyncMachine) == machine) {
+		if !o.Deleted && needsSync(s) && (s.Wants(machine) || s.syncStatus().Machine() == machine) {
 			return api.Errorf(api.Invalid, "%s needs %s, since it keeps the synchronous %s or its copy; "+
 				"first turn sync off, or use `peer volume move`, which leaves the copy on the old home", machine, requirement, s.Key)
 		}
@@ -101,7 +102,7 @@ func warnSync(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 			before = v.Fields
 		}
 
-		was, is := before.Bool("spec.sync"), need.Fields.Bool("spec.sync")
+		was, is := fields.VolumeSpec(before).Sync(), fields.VolumeSpec(need.Fields).Sync()
 		if before != nil && was != is {
 			list = append(list, fmt.Sprintf("%s: turning sync on or off stops its pods for a while, and it can't fail over "+
 				"until a new copy is complete", need.Key))
@@ -109,7 +110,7 @@ func warnSync(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 		if is && !leased(need.Fields) && (!was || leased(before)) {
 			list = append(list, fmt.Sprintf("%s is synchronous, but does not fail over; for that, add onLoss: failover", need.Key))
 		}
-		if is && need.Fields.Has("spec.every") && (!was || before["spec.every"] != need.Fields["spec.every"]) {
+		if is && fields.VolumeSpec(need.Fields).HasEvery() && (!was || before["spec.every"] != need.Fields["spec.every"]) {
 			list = append(list, fmt.Sprintf("%s is synchronous, so the field every has no effect; remove it", need.Key))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -17,7 +18,7 @@ type orphan struct {
 
 func orphansIn(s *lifecycle.Scene, namespace string) (list []orphan) {
 	for _, o := range s.In(table.Name, namespace) {
-		key, err := s.Parse(o.Fields.String(FieldOwner))
+		key, err := s.Parse(fields.VolumeSpec(o.Fields).Owner())
 		if owner, exists := s.Cluster.Object(key); err != nil || (exists && !owner.Deleted) || len(s.Cluster.Users(o.Key)) > 0 {
 			continue
 		}
@@ -30,7 +31,7 @@ func orphansIn(s *lifecycle.Scene, namespace string) (list []orphan) {
 // orphaned reports a new volume of an object that resembles an orphan, as after a deployment was renamed. needs are its volumes.
 func orphaned(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []finding.Finding {
 	type memoKey string
-	if len(needs) == 0 || user.Fields.Has("spec.parent.object") {
+	if len(needs) == 0 || fields.PodSpec(user.Fields).Parent().HasObject() {
 		return nil
 	}
 

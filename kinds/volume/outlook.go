@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -18,7 +17,7 @@ type Outlook struct {
 	Heirs []string
 	// Grace is how long they wait before that.
 	Grace time.Duration
-	// Why is the reason if there are no heirs.
+	// Why is the reason if there is no such machine.
 	Why string
 }
 
@@ -33,12 +32,12 @@ func OutlookOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) Outlook {
 		out.Grace = max(out.Grace, v.grace())
 	}
 
-	if g.successor().From != host.FromCopy {
+	if !transition(g.homeFacts()).fromCopy() {
 		out.Why = whyNoFailover(g)
 		return out
 	}
-	for _, machine := range heirs(c, g.self) {
-		lacks := func(v State) bool { return !slices.Contains(heirs(c, v), machine) }
+	for _, machine := range failoverCandidates(c, g.self) {
+		lacks := func(v State) bool { return !slices.Contains(failoverCandidates(c, v), machine) }
 		if c.Member(machine).Alive && g.allowed(machine) && !slices.ContainsFunc(g.volumes, lacks) {
 			out.Heirs = append(out.Heirs, machine)
 		}
@@ -50,9 +49,9 @@ func OutlookOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) Outlook {
 }
 
 // Copies returns the machines that have received a copy of a volume, according to its status.
-func Copies(s State) []string { return slices.Clone(s.copies("status.copied")) }
+func Copies(s State) []string { return s.copied() }
 
-// whyNoFailover returns the first condition of [group.successor] that is not met.
+// whyNoFailover tells people why a volume does not meet the [failoverConditions]. It names a lasting cause first.
 func whyNoFailover(g *group) string {
 	for _, v := range append([]State{g.self}, g.volumes...) {
 		name := v.Key.String()
@@ -66,7 +65,7 @@ func whyNoFailover(g *group) string {
 			return name + " has no onLoss: failover"
 		case unfitCopies(g.c, v) != "":
 			return unfitCopies(g.c, v)
-		case g.heir(v) == "":
+		case g.standby(v) == "":
 			return name + " has no copy on a remaining machine"
 		}
 	}
@@ -79,5 +78,5 @@ func whyNoFailover(g *group) string {
 			return fmt.Sprintf("%s has not restarted since failover was turned on", u.Pod.Key)
 		}
 	}
-	return "its pods could not follow: " + g.nowhere()
+	return "its pods could not follow: " + g.whyPodsCannotFollow()
 }

@@ -39,7 +39,7 @@ func staleCopies(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Findi
 			Sentence: fmt.Sprintf("%s: its copy on %s is %s old; it is due every %s",
 				o.Key, f.To, s.Ago(f.Since), api.FormatDuration(Every(o.Fields))),
 		}
-		if !slices.Contains(Of(o).Status.Strings("status.copied"), f.To) {
+		if !slices.Contains(Of(o).status().Copied(), f.To) {
 			stale.Sentence = fmt.Sprintf("%s: no copy to %s has finished for %s", o.Key, f.To, s.Ago(f.Since))
 		}
 		if !serves(of) {

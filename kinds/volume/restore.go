@@ -9,6 +9,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -77,7 +79,7 @@ func keysOf(names []string) (keys []api.Key) {
 
 // Restoring returns the restore that has yet to replace the volume's data. Its list of volumes is empty.
 func (s State) Restoring() (r Restore, pending bool) {
-	parts := s.Fields.Strings(FieldRestore)
+	parts := fields.VolumeLifecycle(s.Fields).Restore()
 	if len(parts) < 2 {
 		return Restore{}, false
 	}
@@ -134,25 +136,14 @@ func Halts(reads api.Fields) (id, message string) {
 	return parts[0], fmt.Sprintf("no container runs until the data of %s is restored; see `peer why %[1]s`", parts[1])
 }
 
-// deriveWaits adds the reason why a volume's restore can't replace its data yet, if there is one.
-func deriveWaits(c lifecycle.Cluster, s State, derived api.Fields) {
-	r, pending := s.Restoring()
-	if pending && s.Request.From == "" {
-		derived["next.lapsed"] = "true"
-		return
-	}
-	for _, key := range r.Workloads {
-		o, exists := c.Object(key)
-		if !exists || hasHalted(o, r.ID) {
-			continue
+// awaitedWorkload implements [homeFacts.AwaitedWorkload].
+func awaitedWorkload(c lifecycle.Cluster, r Restore) (key string, replaced bool) {
+	for _, workload := range r.Workloads {
+		if o, exists := c.Object(workload); exists && !hasHalted(o, r.ID) {
+			return workload.String(), !o.Deleted && !takesPart(o, r.ID)
 		}
-
-		derived["next.awaits"] = api.Str(key.String())
-		if !o.Deleted && !takesPart(o, r.ID) {
-			derived["next.replaced"] = "true"
-		}
-		return
 	}
+	return "", false
 }
 
 // takesPart reports whether a workload knows of a restore. One that was deleted and made again does not.
@@ -164,21 +155,23 @@ func takesPart(o *lifecycle.Object, id string) bool {
 // haltPatience is how long the pods may take to stop for a restore, before that counts as a failure. The restore goes on waiting.
 const haltPatience = 5 * time.Minute
 
-// awaitHalt returns the result of the step locate while a restore has to wait, and otherwise nil.
-func awaitHalt(in lifecycle.Inputs) error {
-	switch cancel := "`peer volume cancel " + in.Key.String() + "`"; {
-	case in.Fields.Has("next.lapsed"):
-		message := "it has moved while a rollback with data was requested; end that with " + cancel + ", and roll back again"
-		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
-	case in.Fields.Has("next.replaced"):
-		const format = "%s no longer takes part in its rollback with data, as after it was deleted and made again; end that with %s"
-		message := fmt.Sprintf(format, in.Fields.String("next.awaits"), cancel)
-		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
-	case in.Fields.Has("next.awaits"):
-		const format = "its data is restored once the pods of %s have stopped; %s cancels that"
-		return &lifecycle.Pending{Message: fmt.Sprintf(format, in.Fields.String("next.awaits"), cancel)}
-	}
-	return nil
+// The results of the step locate while a restore can't replace the data. It keeps its last outputs.
+
+func awaitingPods(volume api.Key, workload string) error {
+	const format = "its data is restored once the pods of %s have stopped; `peer volume cancel %s` cancels that"
+	return &lifecycle.Pending{Message: fmt.Sprintf(format, workload, volume)}
+}
+
+func abandonedRollback(volume api.Key, workload string, last locateStatus) error {
+	const format = "%s no longer takes part in its rollback with data, as after it was deleted and made again; " +
+		"end that with `peer volume cancel %s`"
+	message := fmt.Sprintf(format, workload, volume)
+	return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: codec.Encode(last)}
+}
+
+func expiredRollback(volume api.Key, last locateStatus) error {
+	const format = "it has moved while a rollback with data was requested; end that with `peer volume cancel %s`, and roll back again"
+	return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: fmt.Sprintf(format, volume), Outputs: codec.Encode(last)}
 }
 
 // runners holds the loop and the step that run the containers of each kind of workload.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/fields"
 )
 
 // FieldSnapshot says where the data from before a change set is. That change set writes it, so the volume's history lists them all.
@@ -47,8 +48,8 @@ type SnapshotPolicy struct {
 // Snapshots returns the policy of a volume with these fields.
 func Snapshots(f api.Fields) SnapshotPolicy {
 	return SnapshotPolicy{
-		Always: f.Bool("spec.snapshots.always"),
-		Keep:   cmp.Or(f.Int("spec.snapshots.keep"), 3),
-		MaxAge: cmp.Or(f.Duration("spec.snapshots.maxAge"), 7*24*time.Hour),
+		Always: fields.VolumeSpec(f).Snapshots().Always(),
+		Keep:   cmp.Or(fields.VolumeSpec(f).Snapshots().Keep(), 3),
+		MaxAge: cmp.Or(fields.VolumeSpec(f).Snapshots().MaxAge(), 7*24*time.Hour),
 	}
 }

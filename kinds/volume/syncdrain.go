@@ -16,19 +16,6 @@ import (
 // caught up. So a machine that fails is not retried, and the copy returns to the drained machine if none succeeds.
 
 const (
-	// fieldReplaced is the machine that had the synchronous copy, until its replacement is in sync.
-	fieldReplaced = "status.loops." + loopScheduler + ".replaced"
-	// fieldRefused lists the machines that could not take the copy of the drained machine.
-	fieldRefused = "status.loops." + loopVolume + ".refused"
-	// fieldFailing is since when the attempts to give one machine the copy have failed.
-	fieldFailing = "status.loops." + loopVolume + ".failing"
-	// fieldDrops counts how often the new machine has lost its connection while it was catching up.
-	fieldDrops = "status.loops." + loopVolume + ".drops"
-	// derivedEvacuated is the result of [group.evacuated], if there is one.
-	derivedEvacuated = "evacuated"
-)
-
-const (
 	// attemptPatience is how long the attempts with one machine may fail, if they do no harm.
 	attemptPatience = 30 * time.Second
 	// maxDrops is more than one, since a reboot of the home ends the connection too.
@@ -48,7 +35,7 @@ func (s State) copyHolder() string {
 		return ""
 	}
 
-	candidates := slices.Concat([]string{s.Status.String(fieldReplaced)}, oldPartners([]State{s}), s.copies("status.copies"))
+	candidates := slices.Concat([]string{s.Status.String(fieldReplaced)}, oldPartners([]State{s}), s.assigned())
 	for _, machine := range candidates {
 		if machine != "" && machine != s.Home() {
 			return machine
@@ -71,7 +58,7 @@ func MovesCopy(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) bool {
 func CopyCatchesUp(c lifecycle.Cluster, o *lifecycle.Object) bool {
 	s, hold := In(c, o), o.Results[StepHold]
 	homeWorks := hold.Phase == lifecycle.PhaseDone && hold.Executor == s.Home() && c.Member(s.Home()).Alive
-	return homeWorks && s.Status.String(fieldSyncState) == host.SyncCatchingUp
+	return homeWorks && s.syncStatus().State() == host.SyncCatchingUp
 }
 
 // evacuated returns the machine whose synchronous copies should move or are moving, or "". Peers of 0.3.0 move none.
@@ -79,7 +66,7 @@ func (g *group) evacuated() string {
 	for _, s := range g.volumes {
 		holder := s.copyHolder()
 		isLeaving := maintenance.Drained(g.c, holder) || s.Status.Has(fieldReplaced)
-		if holder == "" || !isLeaving || g.isInSyncWithout(holder) || g.lasted(g.c.Member(holder), sparePatience) {
+		if holder == "" || !isLeaving || g.isInSyncWithout(holder) || g.silentFor(holder, sparePatience) {
 			continue
 		}
 
@@ -95,7 +82,7 @@ func (g *group) evacuated() string {
 func (g *group) isInSyncWithout(machine string) bool {
 	return !slices.ContainsFunc(g.volumes, func(s State) bool {
 		partner := Partner(s)
-		return s.Claim.Sync && (partner == "" || partner == machine || s.Status.String(fieldSyncState) != host.SyncInSync)
+		return s.Claim.Sync && (partner == "" || partner == machine || s.syncStatus().State() != host.SyncInSync)
 	})
 }
 
@@ -106,13 +93,13 @@ func (g *group) canReplace(machine string) bool {
 	}
 
 	g.c.Follow(api.Key{Kind: "Pod"})
-	other, _ := g.essential().fit(Wish{Avoid: append(g.refused(), g.self.Home(), machine)})
+	other, _ := g.essential().fit(constraints{Avoid: append(g.refused(), g.self.Home(), machine)})
 	return other != ""
 }
 
 // refused returns the machines that have failed to take the copy. A volume with further copies may still use them.
 func (g *group) refused() (machines []string) {
-	if g.self.Fields.Int("spec.copies") > 1 || g.evacuated() == "" {
+	if g.self.spec().Copies() > 1 || g.evacuated() == "" {
 		return nil
 	}
 
@@ -122,18 +109,18 @@ func (g *group) refused() (machines []string) {
 	return machines
 }
 
-// noteEvacuation adds fieldReplaced to the outputs of the step spread. If the copy had to return, it says why.
-func (g *group) noteEvacuation(out lifecycle.Outputs) (why string) {
+// evacuationTo returns [spreadStatus.Replaced] for the machines that should have a copy. If the copy had to return, it says why.
+func (g *group) evacuationTo(assigned []string) (replaced, why string) {
 	machine := g.evacuated()
 	switch {
 	case machine == "" || !g.self.Claim.Sync:
-	case !slices.Contains(out.Strings("status.copies"), machine):
-		out[fieldReplaced] = api.Str(machine)
+	case !slices.Contains(assigned, machine):
+		replaced = machine
 	case len(g.refused()) > 0 && maintenance.Drained(g.c, machine):
 		why = fmt.Sprintf("its copy stays on the drained %s, since %s could not take it; `peer events %s` has the cause, "+
 			"and `peer machine resume %[1]s` and another drain try again", machine, g.refused()[0], g.self.Key)
 	}
-	return why
+	return replaced, why
 }
 
 // attempt is a run of the step copy that should give a machine the copy.
@@ -147,35 +134,31 @@ type attempt struct {
 	partner string
 }
 
-// noteRefusal updates fieldRefused, fieldFailing and fieldDrops in the outputs of the step copy.
-func noteRefusal(out lifecycle.Outputs, in lifecycle.Inputs, a attempt) {
-	evacuated := in.Fields.String(derivedEvacuated)
+// noteRefusal returns the failures after an attempt. evacuated is [evacuation.Evacuated].
+func noteRefusal(out copyFailures, evacuated string, now time.Time, a attempt) copyFailures {
 	if evacuated == "" {
-		delete(out, fieldRefused)
-		delete(out, fieldDrops)
+		return copyFailures{Full: out.Full}
 	}
-	if evacuated == "" || a.partner == a.machine {
-		delete(out, fieldFailing)
-		return
+	if a.partner == a.machine {
+		out.FailingSince = time.Time{}
+		return out
 	}
 	if a.dropped && a.machine != evacuated {
-		out[fieldDrops] = api.Int(out.Int(fieldDrops) + 1)
+		out.Drops++
 	}
-	if !a.failed && out.Int(fieldDrops) < maxDrops {
-		return
+	if !a.failed && out.Drops < maxDrops {
+		return out
 	}
 
-	if !out.Has(fieldFailing) {
-		out[fieldFailing] = api.Time(in.Now)
+	if out.FailingSince.IsZero() {
+		out.FailingSince = now
 	}
-	isOverdue := in.Now.Sub(out.Time(fieldFailing)).Abs() >= attemptPatience
-	switch refused := out.Strings(fieldRefused); {
+	isOverdue := now.Sub(out.FailingSince).Abs() >= attemptPatience
+	switch {
 	case a.machine == evacuated && isOverdue: // the volume is alone anyway, so the others get another chance
-		delete(out, fieldRefused)
-		delete(out, fieldFailing)
+		out.Refused, out.FailingSince = nil, time.Time{}
 	case a.machine != evacuated && (isOverdue || a.partner != evacuated): // attempts cost nothing while the old copy works
-		out[fieldRefused] = api.List(slices.Compact(append(refused, a.machine))...)
-		delete(out, fieldDrops)
-		delete(out, fieldFailing)
+		out = copyFailures{Full: out.Full, Refused: slices.Compact(append(out.Refused, a.machine))}
 	}
+	return out
 }

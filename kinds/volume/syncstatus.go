@@ -20,7 +20,7 @@ const SyncUnknown = "unknown"
 func SyncOf(c lifecycle.Cluster, o *lifecycle.Object, eval *lifecycle.Evaluation) (phase string, percent int64) {
 	v := In(c, o)
 	step, _ := eval.Step(StepCopy)
-	switch phase = v.Status.String(fieldSyncState); {
+	switch phase = v.syncStatus().State(); {
 	case !v.Claim.Sync || o.Deleted:
 		return "", 0
 	case step.Result.Executor != v.Home() || !c.Member(v.Home()).Alive:
@@ -30,14 +30,14 @@ func SyncOf(c lifecycle.Cluster, o *lifecycle.Object, eval *lifecycle.Evaluation
 	case phase == host.SyncInSync:
 		return phase, 100
 	case phase == host.SyncCatchingUp:
-		return phase, v.Status.Int(fieldSyncPercent)
+		return phase, v.syncStatus().Percent()
 	}
 	return SyncUnknown, 0
 }
 
 // Partner returns the machine whose copy was last reported to get the writes of a synchronous volume, or "".
 func Partner(s State) string {
-	if machine := s.Status.String(fieldSyncMachine); s.Claim.Sync && machine != s.Claim.Machine {
+	if machine := s.syncStatus().Machine(); s.Claim.Sync && machine != s.Claim.Machine {
 		return machine
 	}
 	return ""
@@ -120,7 +120,7 @@ func syncCause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepStat
 		}
 	case step.Step == stepPrefetch && code != "":
 		f.Remedy = finding.Advise("Fix the cause in the message. Until then, the pods have to fetch their images after a failover.")
-	case step.Step == "spread" && code != "" && v.Status.String(fieldSyncState) == host.SyncAlone:
+	case step.Step == stepSpread && code != "" && v.syncStatus().State() == host.SyncAlone:
 		f.Sentence = fmt.Sprintf("%s is alone: %s%s", v.Key, message, lastRefusal(of.Object))
 		f.Remedy = finding.Advise("Bring back, resume or add a manager that has DRBD and suits the volume's pods.")
 	case step.Step == StepCopy && code != "":
@@ -133,7 +133,7 @@ func syncCause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepStat
 
 // withoutCopy explains a failure of the step copy. If the copy's machine is silent, the alert about that stands for both.
 func withoutCopy(s *lifecycle.Scene, v State, message string, f finding.Finding) finding.Finding {
-	machine := cmp.Or(append([]string{Partner(v)}, v.copies("status.copies")...)...)
+	machine := cmp.Or(append([]string{Partner(v)}, v.assigned()...)...)
 	if machine == "" || s.Cluster.Member(machine).Alive {
 		f.Sentence = fmt.Sprintf("%s: %s", v.Key, message)
 		f.Remedy = finding.Advise("Fix the cause in the message, or run `peer doctor` on %s and on the machine for its copy.", v.Home())
@@ -172,7 +172,7 @@ func chooseData(v State, code string) finding.Remedy {
 		return finding.Advise("End the request with `peer volume cancel %s`, or %s", v.Key, recoverAnyway)
 	case code == api.VolumeUnproven:
 		return finding.ForCode(code)
-	case v.Status.Has("status.silent"):
+	case v.status().HasSilent():
 		return finding.Advise("Bring %s back. If it is lost and switched off, %s", v.Claim.Machine, recoverAnyway)
 	}
 	return finding.Advise("If a disk is not mounted, mount it. Otherwise %s", recoverAnyway)

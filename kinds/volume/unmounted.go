@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -16,7 +17,7 @@ const volumeUnmounted = "VolumeUnmounted"
 
 // unmounted returns the names in a workload's spec.volumes that no container mounts. needs are the workload's volumes.
 func unmounted(c lifecycle.Cluster, spec api.Fields, needs []lifecycle.Need) (names []string) {
-	for _, name := range spec.Keys("spec.volumes") {
+	for _, name := range fields.PodSpec(spec).Volumes().Keys() {
 		mounts := func(container string) bool {
 			mount := spec.Sub(api.Join("spec", "containers", container, "mounts", name))
 			return len(mount) > 0 && !slices.ContainsFunc([]string{"volume", "machine", "share", "config", "secret", "tmpfs"}, mount.Has)
@@ -26,7 +27,7 @@ func unmounted(c lifecycle.Cluster, spec api.Fields, needs []lifecycle.Need) (na
 			isThis := n.Fields != nil && strings.HasSuffix(n.Key.Name, "-"+name)
 			return isThis && (mountsByName(spec, n.Key) || slices.ContainsFunc(c.Users(n.Key), byUser))
 		}
-		if !slices.ContainsFunc(spec.Keys("spec.containers"), mounts) && !slices.ContainsFunc(needs, isShared) {
+		if !slices.ContainsFunc(fields.PodSpec(spec).Containers().Keys(), mounts) && !slices.ContainsFunc(needs, isShared) {
 			names = append(names, name)
 		}
 	}
@@ -47,7 +48,7 @@ func describeUnmounted(workload api.Key, name string) string {
 // keepsNothing reports the volumes that a workload declares and does not mount.
 func keepsNothing(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding) {
 	o := user.Object
-	if o.Deleted || o.Fields.Has("spec.parent.object") {
+	if o.Deleted || fields.PodSpec(o.Fields).Parent().HasObject() {
 		return nil
 	}
 
@@ -67,7 +68,7 @@ func warnUnmounted(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	if !r.Whole {
 		return nil
 	}
-	if Is(r.Key) && r.Before == nil && !r.After.Has(FieldOwner) && isUnused(d, &lifecycle.Object{Key: r.Key}) {
+	if Is(r.Key) && r.Before == nil && !fields.VolumeSpec(r.After).HasOwner() && isUnused(d, &lifecycle.Object{Key: r.Key}) {
 		return []string{fmt.Sprintf("nothing mounts %s yet; it keeps data once a mount has volume: %s", r.Key, r.Key.Name)}
 	}
 	if d.Kinds[r.Key.Kind].Needs == nil {

@@ -4,6 +4,8 @@ import (
 	"maps"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -18,17 +20,17 @@ const (
 
 // vet implements [lifecycle.Kind.Vet]. It refuses a member's claim that no later one could replace, or that is synchronous.
 func vet(r lifecycle.Report) bool {
-	if len(r.Outputs.Keys("status.claims")) == 0 {
+	reported := fields.VolumeStatus(r.Outputs).Claims()
+	if reported.Len() == 0 {
 		return true
 	}
-	at := api.Child("status.claims", r.Machine)
-	claim := readClaim(r.Outputs, at)
+	claim := readClaim(reported.Get(r.Machine))
 	clear(r.Outputs)
-	maps.Copy(r.Outputs, claimFields(at, claim))
+	maps.Copy(r.Outputs, codec.Encode(claimOn(r.Machine, claim)))
 
 	var highest, highestFence int64
-	for _, machine := range r.Attested.Keys("status.claims") {
-		c := readClaim(r.Attested, api.Child("status.claims", machine))
+	for _, attested := range fields.VolumeStatus(r.Attested).Claims().All() {
+		c := readClaim(attested)
 		highest = max(highest, c.Term, c.Generation, c.Change)
 		highestFence = max(highestFence, c.Fence)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -25,8 +26,8 @@ func TestAMembersFenceIsBounded(t *testing.T) {
 	} {
 		report := lifecycle.Report{
 			Machine:  "m2",
-			Outputs:  claimFields("status.claims.m2", host.Claim{Machine: "m2", Fence: c.fence, Term: 1}),
-			Attested: claimFields("status.claims.m1", host.Claim{Machine: "m2", Fence: c.earlier, Term: 1}),
+			Outputs:  codec.Encode(claimOn("m2", host.Claim{Machine: "m2", Fence: c.fence, Term: 1})),
+			Attested: codec.Encode(claimOn("m1", host.Claim{Machine: "m2", Fence: c.earlier, Term: 1})),
 		}
 		if vet(report) != c.counts {
 			t.Errorf("the fence %d after %d should count: %v", c.fence, c.earlier, c.counts)
@@ -35,7 +36,7 @@ func TestAMembersFenceIsBounded(t *testing.T) {
 }
 
 func TestAMemberCanNotClaimASynchronousVolume(t *testing.T) {
-	if vet(lifecycle.Report{Machine: "m2", Outputs: claimFields("status.claims.m2", host.Claim{Machine: "m2", Term: 1, Sync: true})}) {
+	if vet(lifecycle.Report{Machine: "m2", Outputs: codec.Encode(claimOn("m2", host.Claim{Machine: "m2", Term: 1, Sync: true}))}) {
 		t.Error("the claim counts")
 	}
 }

@@ -130,6 +130,8 @@ func Groups(at string) []api.Group {
 
 var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
 
+const groupSync = "status.loops." + loopVolume + ".sync"
+
 var ownFields = []api.Field{
 	{Path: FieldOwner, Type: api.TypeString,
 		Doc: "The object that declares the volume in its spec.volumes. While it does, edit that object instead."},
@@ -152,11 +154,12 @@ var ownFields = []api.Field{
 	{Path: "status.copies", Type: api.TypeStrings, Owner: loopScheduler, Doc: "The machines that should have a copy."},
 	{Path: "status.generation", Type: api.TypeInt, Owner: loopVolume, Doc: "A number that increases when the data moves or is replaced."},
 	{Path: "status.copied", Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that have the newest copy."},
-	{Path: fieldSyncState, Type: api.TypeString, Owner: loopVolume, Doc: "One of in sync, catching up, and alone."},
-	{Path: fieldSyncMachine, Type: api.TypeString, Owner: loopVolume, Doc: "The machine with the copy, unless the volume is alone."},
-	{Path: fieldSyncPercent, Type: api.TypeInt, Owner: loopVolume, Doc: "The part of the blocks that the copy has, while it catches up."},
-	{Path: fullForCopy, Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that had no room for a copy."},
-	{Path: fullForMove, Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that had no room for a move."},
+	{Path: groupSync + ".state", Type: api.TypeString, Owner: loopVolume, Doc: "One of in sync, catching up, and alone."},
+	{Path: groupSync + ".machine", Type: api.TypeString, Owner: loopVolume, Doc: "The machine with the copy, unless the volume is alone."},
+	{Path: groupSync + ".percent", Type: api.TypeInt, Owner: loopVolume,
+		Doc: "The part of the blocks that the copy has, while it catches up."},
+	{Path: "status.fullForCopy", Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that had no room for a copy."},
+	{Path: "status.fullForMove", Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that had no room for a move."},
 	{Path: "status.sent", Type: api.TypeStrings, Owner: loopVolume, Doc: "The target and the version of the data, once only the last round of a move remains."},
 	{Path: "status.claims.*.machine", Type: api.TypeString, Owner: loopVolume, Doc: "The home."},
 	{Path: "status.claims.*.fence", Type: api.TypeInt, Owner: loopVolume, Doc: "The highest fencing token of the volume's lease."},
@@ -182,7 +185,7 @@ var ownGroups = []api.Group{
 	{Path: "status.claims.*", Key: api.KeyName, Doc: "One claim."},
 	{Path: "status.loops", Doc: "Further outputs, by loop."},
 	{Path: api.LoopStatus(loopVolume), Doc: "The outputs of the loop that keeps the data."},
-	{Path: fieldSync, Doc: "The copy of a synchronous volume."},
+	{Path: groupSync, Doc: "The copy of a synchronous volume."},
 	{Path: "status.backup", Doc: "The last backup."},
 }
 

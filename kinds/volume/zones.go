@@ -43,7 +43,7 @@ func (z zoning) fitApart(holders []string) string {
 		return ""
 	}
 
-	avoid := z.full(fullForCopy)
+	avoid := z.full(forCopy)
 	for _, m := range z.c.Objects("Machine") {
 		if !z.apart(m.Key.Name, holders) {
 			avoid = append(avoid, m.Key.Name)
@@ -60,7 +60,7 @@ func (z zoning) isNear(machine string) bool {
 
 // lostNear counts the copies that were in the zone of the home, and are not among the spares any more.
 func (z zoning) lostNear(spares []string) (count int) {
-	for _, name := range z.self.copies("status.copies") {
+	for _, name := range z.self.assigned() {
 		if slices.Contains(spares, name) {
 			continue
 		}
@@ -88,15 +88,15 @@ func (z zoning) fitCopy(holders []string, replacesNear bool) (choice, why string
 
 // fitAvoiding demands the devices of the pods, unless only the holders have them. A copy without them still saves the data.
 func (z zoning) fitAvoiding(avoid, holders []string) (choice, why string) {
-	equipped, _ := z.essential().fit(Wish{Avoid: holders})
-	return z.essential().fit(Wish{Avoid: avoid, IgnoreDevices: equipped == ""})
+	equipped, _ := z.essential().fit(constraints{Avoid: holders})
+	return z.essential().fit(constraints{Avoid: avoid, IgnoreDevices: equipped == ""})
 }
 
 // keep returns the spares that remain if fewer are wanted. The other volumes of a group choose among the copies of its leader by the
 // same rule, so they agree with it whether or not it has decided yet.
 func (z zoning) keep(spares []string, want int) []string {
 	kept := slices.Clone(spares)
-	if int(z.volumes[0].Fields.Int("spec.copies")) > want {
+	if int(z.volumes[0].spec().Copies()) > want {
 		return kept[:want]
 	}
 
@@ -128,19 +128,19 @@ func (z zoning) leastUseful(spares []string) int {
 // isCurrent reports whether a machine is alive, and has got the last round of each volume of the group that has copies.
 func (z zoning) isCurrent(machine string) bool {
 	leader := z.volumes[0]
-	if leader.Fields.Int("spec.copies") > 0 && !slices.Contains(leader.copies("status.copies"), machine) {
+	if leader.spec().Copies() > 0 && !slices.Contains(leader.assigned(), machine) {
 		return false
 	}
 
 	lacks := func(s State) bool {
-		return s.Fields.Int("spec.copies") > 0 && !slices.Contains(s.copies("status.copied"), machine)
+		return s.spec().Copies() > 0 && !slices.Contains(s.copied(), machine)
 	}
 	return z.c.Member(machine).Alive && !slices.ContainsFunc(z.volumes, lacks)
 }
 
 // oneZone reports a volume whose copies are all in the zone of its home.
 func oneZone(c lifecycle.Cluster, v State) []finding.Finding {
-	zone, copies := zoneOf(c, v.Home()), v.copies("status.copies")
+	zone, copies := zoneOf(c, v.Home()), v.assigned()
 	if zone == "" || len(copies) == 0 || slices.ContainsFunc(copies, func(name string) bool { return zoneOf(c, name) != zone }) {
 		return nil
 	}

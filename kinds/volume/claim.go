@@ -1,0 +1,63 @@
+package volume
+
+import (
+	"strings"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
+)
+
+// claim is a [host.Claim] as the log has it.
+type claim struct {
+	Machine    string `path:"machine"`
+	Fence      int64  `path:"fence"`
+	Term       int64  `path:"term"`
+	Generation int64  `path:"generation"`
+	Change     int64  `path:"change"`
+	Round      int64  `path:"round"`
+	Leased     bool   `path:"leased"`
+	// Note begins with [syncNote] if the claim is synchronous.
+	Note string `path:"note"`
+}
+
+// syncNote marks a synchronous claim in the log. Released peers would refuse a claim with another field.
+const syncNote = "sync;"
+
+// maxCount bounds the numbers of a claim, so that a later claim can exceed them.
+const maxCount = 1 << 62
+
+func claimOf(c host.Claim) claim {
+	if c.Sync {
+		c.Note = syncNote + c.Note
+	}
+	return claim{
+		Machine: c.Machine, Fence: c.Fence, Term: c.Term, Generation: c.Generation,
+		Change: c.Change, Round: c.Round, Leased: c.Leased, Note: c.Note,
+	}
+}
+
+// parse is the inverse of [claimOf]. It returns the zero claim if a number is out of bounds.
+func (c claim) parse() host.Claim {
+	if max(c.Term, c.Generation, c.Change) > maxCount {
+		return host.Claim{}
+	}
+
+	note, sync := strings.CutPrefix(c.Note, syncNote)
+	return host.Claim{
+		Machine: c.Machine, Fence: c.Fence, Term: c.Term, Generation: c.Generation,
+		Change: c.Change, Round: c.Round, Leased: c.Leased, Note: note, Sync: sync,
+	}
+}
+
+// readClaim returns one of status.claims.
+func readClaim(c fields.VolumeStatusClaim) host.Claim {
+	return claim{
+		Machine: c.Machine(), Fence: c.Fence(), Term: c.Term(), Generation: c.Generation(),
+		Change: c.Change(), Round: c.Round(), Leased: c.Leased(), Note: c.Note(),
+	}.parse()
+}
+
+// claimOn returns the outputs that publish the claim on a machine's disk.
+func claimOn(machine string, c host.Claim) claimsStatus {
+	return claimsStatus{Claims: map[string]claim{machine: claimOf(c)}}
+}
