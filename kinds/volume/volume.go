@@ -68,7 +68,9 @@ func Fields(at string) []api.Field {
 			Doc: "How many other machines keep a recent copy; at most 3. A machine that is silent for 5m is replaced. The other copies " +
 				"get no update during the first round to a new one."},
 		{Path: at + ".sync", Type: api.TypeBool, Computed: "false", Since: features.Sync,
-			Doc: "Whether the copy gets each write before the pod is told that it is done, so that a failover loses none. " +
+			Doc: "Whether the copy gets each write before the pod is told that it is done, so that a failover loses none " +
+				"that the program has synced. Some double faults still lose writes, such as the loss of the home's disk while the " +
+				"volume is not in sync; the guide to volumes lists them. " +
 				"It needs a size, copies: 1, three voters, and two managers with the kernel's WireGuard, its module drbd 8.4, and " +
 				"drbd-utils. Nothing else may use DRBD there, and a lab can't run it. Only onLoss: failover makes the volume fail over. " +
 				"Each write waits for the network and both disks. If the copy is lost, writes pause until a majority of the voters has " +
