@@ -37,7 +37,8 @@ func (r *record) addMembers(t reflect.Type, outer []int) {
 			if _, isStruct := n.(*record); path == "" && !isStruct {
 				panic(fmt.Sprintf("codec: %s.%s has no path", t, f.Name))
 			}
-			r.members = append(r.members, member{index: index, path: path, node: n})
+			prefix, _, _ := strings.Cut(path, "*")
+			r.members = append(r.members, member{index: index, path: path, prefix: prefix, node: n})
 		}
 	}
 }

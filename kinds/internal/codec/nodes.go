@@ -101,12 +101,16 @@ type record struct {
 type member struct {
 	index []int
 	path  string
-	node  node
+	// prefix is the path up to its first "*". Comparing it first saves most of the time of decoding.
+	prefix string
+	node   node
 }
 
 func (r *record) set(v reflect.Value, path, raw string) (ok bool) {
 	for _, m := range r.members {
-		ok = m.node.set(v.FieldByIndex(m.index), path, raw) || ok
+		if strings.HasPrefix(path, m.prefix) && m.node.set(v.FieldByIndex(m.index), path, raw) {
+			ok = true
+		}
 	}
 	return ok
 }
