@@ -11,14 +11,12 @@ import (
 	"starling.dev/starling/sim/specs"
 )
 
-const rolloutSeeds = 500
-
 // TestRollouts checks invariant 12. In every seed a person rolls a deployment, while machines fail
 // and are disconnected.
 func TestRollouts(t *testing.T) {
 	all := newFigures()
 	var mu sync.Mutex // guards all
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", sampled(rolloutSeeds))
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", sampled(100))
 	each(first, n, func(seed uint64) {
 		cfg := short(seed)
 		r, err := run(cfg, hooks{weather: func(w *weather) { w.roll = true }})

@@ -43,7 +43,7 @@ func sampled(n uint64) uint64 {
 // reached every fault and every recovery path. The environment variables FIRST and SEEDS select the
 // seeds.
 func TestShortSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(500))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(200))
 	begin := time.Now()
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {

@@ -7,6 +7,12 @@ import (
 	"testing"
 )
 
+// The rules in this file are slow, or need the history. `make lint` runs them.
+
+func TestText(t *testing.T) { rule(t, (*Tree).CheckText) }
+
+func TestJargon(t *testing.T) { rule(t, (*Tree).CheckJargon) }
+
 // The limit applies to the lines that were written or changed after this commit.
 const widthSince = "b16180a"
 

@@ -34,10 +34,6 @@ func TestCoreIsPure(t *testing.T) {
 
 func TestShape(t *testing.T) { rule(t, (*Tree).CheckShape) }
 
-func TestText(t *testing.T) { rule(t, (*Tree).CheckText) }
-
-func TestJargon(t *testing.T) { rule(t, (*Tree).CheckJargon) }
-
 func TestKindNames(t *testing.T) {
 	rule(t, func(tree *Tree) []string { return tree.CheckKindNames(kinds.Catalog().Names()) })
 }

@@ -94,11 +94,15 @@ func inPage(text string) []suggestion {
 func inGo(file *ast.File) (list []suggestion) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		text := stringOf(n)
+		if !strings.Contains(text, "peer ") {
+			return true
+		}
+
 		list = append(list, inProse(text)...)
 		if line, ok := strings.CutPrefix(text, "peer "); ok && !strings.HasSuffix(line, "\n") { // with a line end, it is output
 			list = append(list, suggestion{line, true})
 		}
-		return !strings.Contains(text, "peer ")
+		return false
 	})
 	return list
 }
@@ -185,7 +189,7 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 	}
 
 	for _, f := range sourceTree(t).Files {
-		if !f.Test() && !strings.HasPrefix(f.Path, "internal/dev/") {
+		if !f.Test() && !f.Generated && !strings.HasPrefix(f.Path, "internal/dev/") {
 			add(f.Path, inGo(f.Syntax))
 		}
 	}
