@@ -43,7 +43,7 @@ func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 	r := codec.Decode[containerReads](in.Fields)
 	switch decideStart(startStateOf(h, in, r)) {
 	case haltForRestore:
-		return nil, halt(ctx, h, in)
+		return nil, halt(ctx, h, in, r.Restore)
 	case keepOutputs:
 		return in.Previous, nil
 	case removeEnded:
@@ -123,12 +123,7 @@ func ensureContainers(ctx context.Context, h stephost.Host, in lifecycle.Inputs,
 	if len(dirs) > 0 {
 		out.Mounted = slices.Sorted(maps.Keys(r.Volumes))
 	}
-
-	flat := codec.Encode(out)
-	for _, s := range statuses {
-		noteRecycled(flat, in.Previous, s)
-	}
-	return flat, h.Volumes().Release(in.ID, dirs)
+	return codec.Encode(out), h.Volumes().Release(in.ID, dirs)
 }
 
 // report returns the outputs that describe the containers and their images.
@@ -137,6 +132,7 @@ func report(
 ) (out containerOutputs, err error) {
 	out = summarizeContainers(spec, statuses)
 	out.Confidential = Confidential(in.Fields, in.Previous)
+	out.Recycled = recycled(statuses, codec.Decode[containerOutputs](in.Previous).Recycled)
 	if spec.Parent().HasTicket() {
 		out.Setting = setting(h, in.Fields)
 	}

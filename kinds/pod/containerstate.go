@@ -64,10 +64,12 @@ type containerOutputs struct {
 	// Confidential stays true once a container has got a secret.
 	Confidential bool `path:"status.confidential"`
 
-	// These are only declared here. [apply], [noteRecycled] and [halt] write them to the flat outputs.
-	Applied  string            `path:"status.loops.container.applied"`
+	// Recycled is [FieldRecycled].
 	Recycled map[string]string `path:"status.loops.container.recycled"`
-	Halted   string            `path:"status.loops.container.halted"`
+	// Halted is the ID of the restore for which the containers have stopped.
+	Halted string `path:"status.loops.container.halted"`
+	// Applied is fieldApplied, which [apply] adds to the outputs of any success.
+	Applied string `path:"status.loops.container.applied"`
 }
 
 // containerStatus is a container in the status.

@@ -83,14 +83,6 @@ func (r placementRequest) machines(v lifecycle.View, need *sched.Need) []sched.M
 	return machines
 }
 
-// needOf is [placementRequest.need] for the inputs of a step.
-func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need { return requestOf(in).need(v) }
-
-// prepare is [placementRequest.machines] for the inputs of a step.
-func prepare(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) []sched.Machine {
-	return requestOf(in).machines(v, need)
-}
-
 // ignoreStanding lets a pod run on the machine that has its volumes, even if that is drained or seems silent.
 func ignoreStanding(need *sched.Need, machines []sched.Machine, previous string) {
 	if i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == need.Data }); i >= 0 {

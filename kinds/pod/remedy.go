@@ -29,8 +29,9 @@ func placeAgain(v lifecycle.Cluster, o *lifecycle.Object) sched.Placement {
 	maps.Copy(in.Fields, o.Fields)
 	maps.Copy(in.Fields, o.Derived)
 
-	need := needOf(v, in)
-	machines := prepare(v, in, &need)
+	request := requestOf(in)
+	need := request.need(v)
+	machines := request.machines(v, &need)
 	return sched.Place(need, machines)
 }
 

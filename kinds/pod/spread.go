@@ -87,11 +87,6 @@ func countSpreadGroup(v lifecycle.View, pod *lifecycle.Object, need *sched.Need,
 	}
 }
 
-// countKin is [countSpreadGroup].
-func countKin(v lifecycle.View, pod *lifecycle.Object, need *sched.Need, machines []sched.Machine) {
-	countSpreadGroup(v, pod, need, machines)
-}
-
 func machineOf(o *lifecycle.Object) string {
 	name, _ := o.Field("status.machine")
 	return text(name)

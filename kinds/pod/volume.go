@@ -253,7 +253,7 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 		avoidOldPeers(v, o.Fields, machines)
 	}
 	if len(pods) > 0 && w.Only == "" {
-		countKin(v, pods[0], &need, machines)
+		countSpreadGroup(v, pods[0], &need, machines)
 	}
 	return need, machines
 }

@@ -41,12 +41,15 @@ func isFullRun(spec api.Fields, e host.Exit) bool {
 // workedInStep is [Worked] for the step container, which does not read readiness. An exit that was no work has made that step fail.
 func workedInStep(in lifecycle.Inputs, e host.Exit) bool { return in.Done && isFullRun(in.Fields, e) }
 
-// noteRecycled sets a container's entry in [FieldRecycled], or keeps the previous one.
-func noteRecycled(out, previous lifecycle.Outputs, s host.ContainerStatus) {
-	at := api.Child(FieldRecycled, s.Name)
-	if s.Recycled {
-		out[at] = api.Str(s.ID)
-	} else if previous.Has(at) {
-		out[at] = previous[at]
+// recycled returns the entries of [FieldRecycled]: the new ones of some containers, and otherwise their last.
+func recycled(statuses []host.ContainerStatus, last map[string]string) map[string]string {
+	ids := map[string]string{}
+	for _, s := range statuses {
+		if s.Recycled {
+			ids[s.Name] = s.ID
+		} else if id, ok := last[s.Name]; ok {
+			ids[s.Name] = id
+		}
 	}
+	return ids
 }
