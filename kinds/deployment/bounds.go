@@ -14,6 +14,7 @@ import (
 
 // bounds limit how many pods a rollout or a move may add or take out of service.
 type bounds struct {
+	// unavailable is how many fewer than the replicas may serve. It is negative only after [bounds.sparingNone].
 	replicas, surge, unavailable int
 }
 

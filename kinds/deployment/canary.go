@@ -27,10 +27,10 @@ func (r *planner) confine(slots []slot, to targets) (allowed, surge []hash) {
 		case p.Completed: // it has nothing to lose, and a surge pod would repeat its work
 		case exists:
 			allowed[i], waiting = p.Template, append(waiting, p)
-		case c.standby == "":
+		case c.forMissing == "":
 			canaries++
 		default:
-			allowed[i], waiting = c.standby, append(waiting, slot{Index: i})
+			allowed[i], waiting = c.forMissing, append(waiting, slot{Index: i})
 		}
 	}
 	if to.Paused {

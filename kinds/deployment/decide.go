@@ -3,17 +3,11 @@ package deployment
 import (
 	"time"
 
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/kinds/internal/workload"
 )
 
-// result is the end of a decision. If it changes a pod, the engine discards the rest, and asks for another decision at once.
-// So a status is recorded only when there is nothing left to do.
-type result struct {
-	Children []lifecycle.Child
-	Status   status
-	// Err is nil if the deployment has converged. Otherwise it is a [lifecycle.Pending], or a [lifecycle.Error] without its outputs.
-	Err error
-}
+// result is the pods to write and the status. The engine records the status only once no pod changes.
+type result = workload.Result[status]
 
 // conclusions are the results of the stages, as far as the children and the status show them.
 type conclusions struct {
@@ -48,7 +42,7 @@ func decide(s state, now time.Time) result {
 	allowed := holdBack(s, templates, goal)
 	proofs, candidate := judgeProofs(s, templates, trial, goal)
 
-	// Which displaced pods may move? They come first, so a failing rollout can't hold up a drain. (turns.go)
+	// Which displaced pods may move? Moves have priority over edits, so a failing rollout can't hold up a drain. (turns.go)
 	turns := giveTurns(s.Slots, bounds, s.Machines.Overdue)
 	s.Slots = turns.Slots
 	templates.addStandIns(s)

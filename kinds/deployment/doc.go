@@ -25,5 +25,5 @@
 // Add it to the table in deployment.go, with Since set to the feature level that introduces it. Run `make generate` before you use it,
 // since the generator compiles this package. A field of the spec is then a method of state.Spec. It must have no Default, which would
 // change the reads of existing deployments, so it reads as zero where people leave it out; see patience for an example. A field of the
-// status also goes into the struct status, and summarize sets it.
+// status also goes into the struct status, summarize sets it, and keptOverStop says whether it outlasts a stop.
 package deployment

@@ -1,7 +1,6 @@
 package deployment
 
 import (
-	"errors"
 	"maps"
 	"strconv"
 	"time"
@@ -77,7 +76,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	s := stateOf(in)
 	s.Last = unlessSuperseded(s.Last, s.Revisions.Newest)
 	if s.Restore.Pending() {
-		return halt(s).encode()
+		return halt(s).Encode()
 	}
 
 	o, exists := v.Cluster().Object(in.Key)
@@ -86,15 +85,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	}
 	s.lookups = lookUp(o, s, v.Cluster())
 	s.Advice = adviceFor(v, in.ID)
-	return decide(s, v.Now()).encode()
-}
-
-func (r result) encode() (lifecycle.Outputs, []lifecycle.Child, error) {
-	out := codec.Encode(r.Status)
-	if failure, ok := errors.AsType[*lifecycle.Error](r.Err); ok {
-		failure.Outputs = out
-	}
-	return out, r.Children, r.Err
+	return decide(s, v.Now()).Encode()
 }
 
 // newestPodSpec implements [lifecycle.Rollout.Child].

@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// outcome returns [result.Err]: what the deployment still waits for, or else why it rests without the pods that its spec asks for.
+// outcome returns what the deployment still waits for, or else why it rests without the pods that its spec asks for, or nil.
 func outcome(s state, c conclusions) error {
 	p := progressOf(s, c.Templates, c.Goal.Templates, s.Paused)
 	noMachine := s.Machines.Count.Present && s.Machines.Count.Value == 0

@@ -34,9 +34,9 @@ func (p proofs) without(template hash) proofs {
 // candidate is the unproven template of the goal. The zero value means that every template may spread.
 type candidate struct {
 	template hash
-	// standby is a proven template for missing pods. If it is "", they get the candidate.
-	standby hash
-	proofs  proofs
+	// forMissing is a proven template for missing pods. If it is "", they get the candidate.
+	forMissing hash
+	proofs     proofs
 	// unfit has the slots whose pods could not start any template.
 	unfit map[int]bool
 }
@@ -56,9 +56,9 @@ func judgeProofs(s state, t *templates, trial trial, g goal) (proofs, candidate)
 		proven = proven.without(t.Newest)
 	}
 
-	var standby hash
+	var forMissing hash
 	if !proven.has(g.Templates[0]) {
-		standby = latestProven(s, t, trial, proven)
+		forMissing = latestProven(s, t, trial, proven)
 	}
 	proven = slices.DeleteFunc(proven, func(template hash) bool { // no pod has it, or can get it
 		return !t.has(template) && !slices.ContainsFunc(s.Slots, func(p slot) bool { return p.Template == template })
@@ -67,13 +67,13 @@ func judgeProofs(s state, t *templates, trial trial, g goal) (proofs, candidate)
 	if !s.AllReportProofs { // an older peer does not say whether its pods have passed their probes
 		return proven, candidate{}
 	}
-	c := candidateOf(g.Templates[0], standby, proven, s.Percent < 100, t.haveVolumes())
+	c := candidateOf(g.Templates[0], forMissing, proven, s.Percent < 100, t.haveVolumes())
 	c.unfit = unfitPods(s)
 	return proven, c
 }
 
 // candidateOf returns the candidate, if the template that all replicas should run is unproven. It has all exceptions to the rule.
-func candidateOf(template, standby hash, proven proofs, byPercentage, haveVolumes bool) candidate {
+func candidateOf(template, forMissing hash, proven proofs, byPercentage, haveVolumes bool) candidate {
 	switch {
 	case proven.has(template):
 		return candidate{}
@@ -82,9 +82,9 @@ func candidateOf(template, standby hash, proven proofs, byPercentage, haveVolume
 	case byPercentage: // a person has chosen the pods
 		return candidate{}
 	case haveVolumes: // the volume of a missing pod may have seen the candidate, and an older program may damage its data
-		standby = ""
+		forMissing = ""
 	}
-	return candidate{template: template, standby: standby, proofs: proven}
+	return candidate{template: template, forMissing: forMissing, proofs: proven}
 }
 
 // witnesses returns the pods that can prove a template. One with a rejected revision can't, nor one that is still unsteady.

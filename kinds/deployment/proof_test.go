@@ -38,7 +38,7 @@ func TestWhichTemplatesAreProven(t *testing.T) {
 			names = append(names, show(template))
 		}
 		slices.Sort(names)
-		got := fmt.Sprint(names) + when(c.template != "", show(fmt.Sprintf("; %s is a candidate, missing pods get %s", c.template, c.standby)))
+		got := fmt.Sprint(names) + when(c.template != "", show(fmt.Sprintf("; %s is a candidate, missing pods get %s", c.template, c.forMissing)))
 		if got != tt.want {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
 		}

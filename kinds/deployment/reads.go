@@ -71,7 +71,7 @@ type revisions struct {
 // canRollBack reports whether the pods may return to something that has worked. Otherwise no trial fails.
 func (r revisions) canRollBack() bool { return r.Rollback.Present }
 
-// failureRecorded reports whether they may, and the status says that the trial has failed.
+// failureRecorded reports whether the pods can roll back, and the status says that the trial has failed.
 func (r revisions) failureRecorded() bool { return r.Rollback.Value }
 
 // scaling has the number of pods that spec.scale, or the loop of spec.scaling, has set.
@@ -153,7 +153,7 @@ type departure struct {
 	Stalled bool `path:"stalled"`
 }
 
-// Four words say how well a pod is, from the least to the most: it is InService, serving, ready, or it works.
+// Three words say how well a pod is, from the least to the most: it is serving, it is ready, or it works.
 
 // serving reports whether the pod accepts connections, and is not about to stop. A part of its template may still be missing.
 func (p podState) serving() bool {

@@ -70,7 +70,7 @@ type trial struct {
 	ValuesOnly bool `path:"proven"`
 	// Complete is when all pods first worked with the revision. The trial ends a [probation] later.
 	Complete time.Time `path:"complete"`
-	// Deadline is set while a pod fails. The trial fails unless the pod in Slot works by then.
+	// Deadline is set while a pod fails. The trial fails unless the pod in Slot works by then. Without it, Slot means nothing.
 	Deadline time.Time           `path:"deadline"`
 	Slot     codec.Optional[int] `path:"slot"`
 	// Failure is why the trial has failed, or "".

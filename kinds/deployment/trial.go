@@ -44,7 +44,9 @@ func (id trialID) template() hash {
 	return hash(template)
 }
 
-func (id trialID) isRetry(n int64) bool { return strings.HasSuffix(string(id), fmt.Sprint("-", n)) }
+func (id trialID) hasRetryCount(n int64) bool {
+	return strings.HasSuffix(string(id), fmt.Sprint("-", n))
+}
 
 // judgeTrial returns the trial of the newest revision. It fails by a pod that crashes again and again, by one that fails for too long,
 // or by failed requests. A failure is final.
@@ -131,7 +133,7 @@ func currentTrial(s state, t *templates, wanted []hash) trial {
 // secrets don't give a failing revision more time. They do begin one if it is healthy, so that it is not blamed for them.
 func beginsTrial(s state, pins []string) bool {
 	last := s.Last.Trial
-	isRetried := !last.ID.isRetry(s.Retry)
+	isRetried := !last.ID.hasRetryCount(s.Retry)
 	allServe := count(s.Slots, slot.serving) == len(s.Slots)
 	isHealthy := !last.Complete.IsZero() && last.Deadline.IsZero() && allServe
 	hasNewConfigs := len(last.Pins) > 0 && !slices.Equal(last.Pins, pins)

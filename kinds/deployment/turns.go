@@ -68,8 +68,8 @@ func isTurnOver(p slot) bool {
 	return p.leaving() || (p.Turn != p.Displacement && !isArriving)
 }
 
-// canSpare reports whether enough pods serve without one. If there may be a surge pod, that takes all replicas. Those that
-// fail with another revision are the concern of their rollout.
+// canSpare reports whether enough pods serve without one. With a surge, as many others must serve as there are replicas, less
+// those that fail with another revision, which are the concern of their rollout.
 func canSpare(slots []slot, pod slot, b bounds) bool {
 	others := count(slots, func(p slot) bool {
 		return p.Index != pod.Index && p.serving() && !p.warmingUp() && !p.moving() && !p.lacksRoom()

@@ -7,16 +7,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/lifecycle"
 )
 
-// result is the end of a decision. If it changes a pod, the engine discards the rest, and asks for another decision at once.
-type result struct {
-	Children []lifecycle.Child
-	Status   status
-	// Err is nil if the job has converged. Otherwise it is a [lifecycle.Pending], or a [lifecycle.Error] without its outputs.
-	Err error
-}
+// result is the pods to write and the status. The engine records the status only once no pod changes.
+type result = workload.Result[status]
 
 // decide returns which pods to create or delete now, and the status. Each stage takes the runs, oldest first, and returns them changed.
 func decide(s state, now time.Time) result {
@@ -76,7 +72,7 @@ func summarize(s state, runs []run, times timetable, c *clock) status {
 	return out
 }
 
-// outcome returns [result.Err]. The last failure counts until a later run is open or has succeeded.
+// outcome returns what the job waits for, its failure, or nil. The last failure counts until a later run is open or has succeeded.
 func outcome(runs []run) (err error) {
 	for _, r := range runs {
 		switch _, isPending := errors.AsType[*lifecycle.Pending](err); {

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"errors"
 	"time"
 
 	"starling.dev/starling/api"
@@ -50,13 +49,7 @@ func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecyc
 	}
 	s.KillReason = func(key api.Key) string { return killReason(key, v.Cluster()) }
 	s.StuckPod = func(run string) (api.Key, string, bool) { return stuckPod(in.Key, run, v.Cluster()) }
-
-	r := decide(s, v.Now())
-	out := codec.Encode(r.Status)
-	if failure, ok := errors.AsType[*lifecycle.Error](r.Err); ok {
-		failure.Outputs = out
-	}
-	return out, r.Children, r.Err
+	return decide(s, v.Now()).Encode()
 }
 
 func killReason(key api.Key, c lifecycle.Cluster) (reason string) {

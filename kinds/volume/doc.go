@@ -9,10 +9,13 @@
 // volume.go is the table of fields, and explain.go begins the findings.
 //
 // The steps on the executor only say where the data should be. The home's disk decides whether it moves; see package volumes/record.
+// Pods follow a new home by their own derived fields, in kinds/pod/derive_volumes.go.
 //
 // # Terms
 //
-//   - The home is the machine that has the data. The target is the one that should have it.
+//   - The home is the machine that has the data. The target is the one that should have it. During a restore, [State.Home] is already
+//     the machine that a person has chosen, and status.machine is the one that should run the step hold, also during a failover.
+//   - A machine is silent once gossip has lost it. [lifecycle.Member.Silent] means more: the voters have confirmed that.
 //   - A claim names a volume's home and the version of its data. Each machine publishes the newest claim on its disk, and the newest
 //     of all wins.
 //   - A request is a person's choice of a home, and perhaps of other data. It expires when the data moves or is replaced.

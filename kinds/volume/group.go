@@ -56,7 +56,7 @@ type Wish struct {
 	Barred func(machine string) string
 }
 
-// constraints is the usual term for a [Wish], whose name is released.
+// constraints is [Wish] under the usual term. The exported name has to stay.
 type constraints = Wish
 
 // group is a set of volumes that must be on one machine, because pods use them together.
@@ -127,7 +127,9 @@ func (g *group) whyPodsCannotFollow() string {
 // would start again. If there are none, those count that wait for a machine.
 func (g *group) essential() *group {
 	e := *g
-	e.users = slices.DeleteFunc(slices.Clone(g.users), func(u User) bool { return u.Once || u.Pod.Deleted || u.Placed == "" && u.Runs == "" })
+	e.users = slices.DeleteFunc(slices.Clone(g.users), func(u User) bool {
+		return u.Once || u.Pod.Deleted || (u.Placed == "" && u.Runs == "")
+	})
 	if len(e.users) == 0 {
 		e.users = slices.DeleteFunc(slices.Clone(g.users), func(u User) bool { return u.Once })
 	}

@@ -1,4 +1,3 @@
-// Package workload has the derived fields that pods, deployments and jobs have in common.
 package workload
 
 import (
