@@ -3,17 +3,21 @@ package codec
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"starling.dev/starling/api"
 )
 
-// Decode returns the fields that T declares. It ignores all others.
+// Decode returns the fields that T declares. It ignores all others, and other spellings of their paths: a member may write those, and
+// the checks of its results would not recognise them.
 func Decode[T any](flat api.Fields) T {
 	var value T
 	r, v := recordOf[T](), reflect.ValueOf(&value).Elem()
 	for path, raw := range flat { // the order has no effect
-		r.set(v, path, raw)
+		if !strings.HasSuffix(path, ".") {
+			r.set(v, path, raw)
+		}
 	}
 	for _, view := range r.views {
 		v.FieldByIndex(view).Set(reflect.ValueOf(flat).Convert(v.Type().FieldByIndex(view).Type))

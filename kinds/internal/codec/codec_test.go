@@ -97,6 +97,18 @@ func TestUndeclaredFieldsAreNotRead(t *testing.T) {
 	}
 }
 
+func TestEachFieldHasOneSpelling(t *testing.T) {
+	for _, path := range []string{
+		"scaled.", "machines.count.", "machines.0.", "machines.00", "machines.+0", `containers."app".image`, "containers.app.image.",
+		`containers."a\u002eb".image`, "containers.app..image", "containers.*.image", `"scaled"`, "digests.app.07", "children.1.state.",
+	} {
+		got := Decode[sample](api.Fields{path: `"x"`})
+		if got.Spec = nil; !reflect.DeepEqual(got, sample{}) {
+			t.Errorf("%s is read: %+v", path, got)
+		}
+	}
+}
+
 func TestPathsCoverAllThatIsWritten(t *testing.T) {
 	want := []string{
 		"spec", "status.ready", "alarm", "grace", "size.cpu", "size.memory", "scaled", "proofs", "before", "children", "machines",

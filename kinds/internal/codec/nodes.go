@@ -172,14 +172,15 @@ func (m mapping) set(v reflect.Value, path, raw string) bool {
 	return true
 }
 
+// parseKey accepts only the spelling that put writes.
 func (m mapping) parseKey(segment string) (key reflect.Value, ok bool) {
 	if m.key.Kind() != reflect.String {
 		n, err := strconv.ParseInt(segment, 10, 64)
-		return reflect.ValueOf(n).Convert(m.key), err == nil
+		return reflect.ValueOf(n).Convert(m.key), err == nil && api.Int(n) == segment
 	}
 
 	names, err := api.Split(segment)
-	if err != nil {
+	if err != nil || api.Join(names[0]) != segment {
 		return key, false
 	}
 	return reflect.ValueOf(names[0]).Convert(m.key), true
