@@ -45,7 +45,7 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 	if !d.Ended {
 		d.Standing = machineStanding(o, name, c)
 	}
-	if has.probes {
+	if has.probes && gated(o.Fields) {
 		d.Probed, d.forContainer = deriveProbes(o)
 	}
 	d.forImage = deriveImage(o, c)

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,6 +37,19 @@ func TestDerive(t *testing.T) {
 	unplaced := &lifecycle.Object{Fields: api.Fields{}}
 	if got := deriveFields(unplaced, c); len(got) != 0 {
 		t.Errorf("a pod without a machine reads %v of one", got)
+	}
+}
+
+// Otherwise the step container would look outdated to all that see the pod without its derived fields.
+func TestThoseWithoutDerivedFieldsAwaitTheSameSidecars(t *testing.T) {
+	for _, name := range []string{"proxy", "probes"} {
+		o, at := podOn("a", "fd00::a:0:1", ""), containerPath(name)
+		o.Fields = effective(api.Fields{at + ".role": `"sidecar"`, at + ".probes.readiness.tcp": "80"})
+
+		got, want := withAwaited(o).Derived.Keys("awaited"), deriveFields(o, kindtest.NewCluster()).Keys("awaited")
+		if !slices.Equal(got, want) || (name == "proxy" && len(got) == 0) {
+			t.Errorf("with a sidecar %s, they await %q, and the engine %q", name, got, want)
+		}
 	}
 }
 
