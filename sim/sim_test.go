@@ -31,7 +31,8 @@ func number(t testing.TB, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// sampled returns how many of n seeds or events a test runs: all, or with -short one in a hundred.
+// sampled returns how many of n seeds or events a test runs: all, or with -short one in a hundred. Call it in the file of
+// the test, by which scripts/test finds those that it has to run in full.
 func sampled(n uint64) uint64 {
 	if testing.Short() {
 		return max(n/100, 1)
