@@ -69,7 +69,7 @@ func isTurnOver(p slot) bool {
 }
 
 // canSpare reports whether enough pods serve without one. With a surge, as many others must serve as there are replicas, less
-// those that fail with another revision, which are the concern of their rollout.
+// those that fail with another revision, which are the concern of their rollout, and at least one.
 func canSpare(slots []slot, pod slot, b bounds) bool {
 	others := count(slots, func(p slot) bool {
 		return p.Index != pod.Index && p.serving() && !p.warmingUp() && !p.moving() && !p.lacksRoom()

@@ -75,7 +75,7 @@ func (s State) Version() string { return s.Claim.Version(s.ID) }
 // Ask returns the value of [FieldRequest] for a request. It expires when the data moves or is replaced.
 func (s State) Ask(r Request) string { return api.List(r.Machine, s.Version(), r.From) }
 
-// Held reports whether the home has confirmed that it has the data. Until then the claim is the old home's, with the last round.
+// Held reports whether the home has confirmed that it has the data. A claim with a round is one that the old home has made for it.
 func (s State) Held() bool { return s.Claim.Machine != "" && s.Claim.Round == 0 }
 
 // Home returns the machine that has the data, or that a person has chosen to replace it.
