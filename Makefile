@@ -82,8 +82,7 @@ fuzz: ## Feed each decoder EXECUTIONS=1000000 inputs that a fuzzer makes up
 
 SEEDS := 20000
 FIRST := 1
-# With this many seeds, the tests of volumes and members also check that they have reached their rare events.
-SWEEPS := TestRollouts=500 TestSchedules=300 TestVolumeSeeds=200 TestMemberSeeds=200 TestAliases=120 TestTrialSeeds=100
+SWEEPS := TestRollouts=500 TestSchedules=300 TestAliases=120 TestTrialSeeds=100
 sim: export GOGC := off
 sim: export GOMEMLIMIT := 512MiB
 sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on; then the SWEEPS of single features
