@@ -37,7 +37,7 @@ func decide(s state, now time.Time) result {
 	trial := judgeTrial(s, templates, now)
 	goal := chooseGoal(s, templates, trial)
 
-	// Which pods must keep their templates for now? (holds.go, proof.go)
+	// Which pods may not change their templates yet? (holds.go, proof.go)
 	s.Slots = withFallbacks(s, templates)
 	allowed := holdBack(s, templates, goal)
 	proofs, candidate := judgeProofs(s, templates, trial, goal)

@@ -22,7 +22,7 @@ type edits struct {
 
 // targets says what the replicas should run.
 type targets struct {
-	// Goal has the template of each replica in the end. Allowed is the same, except for the pods that must keep theirs for now.
+	// Goal has the template of each replica in the end. Allowed is the same, except for the pods that may not change yet.
 	Goal, Allowed []hash
 	Candidate     candidate
 	// Paused is true if pods are only created and deleted, and none is updated.

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -63,7 +64,7 @@ var catalog = api.NewCatalog(nil, table)
 // digests that a parent has locked.
 func Hash(spec api.Fields) string {
 	effective := catalog.Effective(table.Name, spec)
-	h := sha256.New()
+	text := make([]byte, 0, 2048)
 	for _, path := range effective.Paths() {
 		value := effective[path]
 		if isRefresh(path) {
@@ -74,10 +75,12 @@ func Hash(spec api.Fields) string {
 			value = api.Str(refresh)
 		}
 		if inherited(path, nil) || path == pod.FieldPins {
-			fmt.Fprintf(h, "%q=%s\n", path, value)
+			text = append(strconv.AppendQuote(text, path), '=')
+			text = append(append(text, value...), '\n')
 		}
 	}
-	return hex.EncodeToString(h.Sum(nil)[:6])
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:6])
 }
 
 func isRefresh(path string) bool {

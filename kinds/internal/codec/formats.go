@@ -17,20 +17,23 @@ type Bytes int64
 type Raw string
 
 // Int returns the value, or 0 if it is no integer.
-func (r Raw) Int() int64 { return api.Fields{"": string(r)}.Int("") }
+func (r Raw) Int() int64 { return single(string(r)).Int("") }
 
 // Strings returns the value, or nil if it is no list of strings.
 func (r Raw) Strings() []string {
 	if r == "" {
 		return nil
 	}
-	return api.Fields{"": string(r)}.Strings("")
+	return single(string(r)).Strings("")
 }
 
-// format converts the values of one type. parse gets its value at the empty path.
+// single returns fields with one value, at the empty path.
+func single(raw string) api.Fields { return api.Fields{"": raw} }
+
+// format converts the values of one type.
 type format struct {
 	name  api.Type
-	parse func(v reflect.Value, f api.Fields)
+	parse func(v reflect.Value, raw string)
 	print func(v reflect.Value) string
 }
 
@@ -46,7 +49,7 @@ func formatOf(t reflect.Type) (format, bool) {
 	case reflect.TypeFor[Bytes]():
 		return integer(api.TypeBytes, api.Fields.Bytes, api.Bytes), true
 	case reflect.TypeFor[Raw]():
-		return format{api.TypeJSON, parseRaw, reflect.Value.String}, true
+		return format{api.TypeJSON, reflect.Value.SetString, reflect.Value.String}, true
 	}
 
 	switch t.Kind() {
@@ -55,7 +58,7 @@ func formatOf(t reflect.Type) (format, bool) {
 	case reflect.Bool:
 		return format{api.TypeBool, parseBool, printBool}, true
 	case reflect.Int, reflect.Int64:
-		return integer(api.TypeInt, api.Fields.Int, api.Int[int64]), true
+		return format{api.TypeInt, parseInt, printInt}, true
 	case reflect.Slice:
 		return format{api.TypeStrings, parseList, printList}, t.Elem().Kind() == reflect.String
 	}
@@ -65,22 +68,23 @@ func formatOf(t reflect.Type) (format, bool) {
 func integer[T ~int64](name api.Type, parse func(api.Fields, string) T, print func(T) string) format {
 	return format{
 		name:  name,
-		parse: func(v reflect.Value, f api.Fields) { v.SetInt(int64(parse(f, ""))) },
+		parse: func(v reflect.Value, raw string) { v.SetInt(int64(parse(single(raw), ""))) },
 		print: func(v reflect.Value) string { return print(T(v.Int())) },
 	}
 }
 
-func parseTime(v reflect.Value, f api.Fields)   { v.Set(reflect.ValueOf(f.Time(""))) }
-func parseRaw(v reflect.Value, f api.Fields)    { v.SetString(f[""]) }
-func parseString(v reflect.Value, f api.Fields) { v.SetString(f.String("")) }
-func parseBool(v reflect.Value, f api.Fields)   { v.SetBool(f.Bool("")) }
+func parseTime(v reflect.Value, raw string)   { v.Set(reflect.ValueOf(single(raw).Time(""))) }
+func parseString(v reflect.Value, raw string) { v.SetString(single(raw).String("")) }
+func parseBool(v reflect.Value, raw string)   { v.SetBool(single(raw).Bool("")) }
+func parseInt(v reflect.Value, raw string)    { v.SetInt(single(raw).Int("")) }
 
 func printTime(v reflect.Value) string   { return api.Time(v.Interface().(time.Time)) }
 func printString(v reflect.Value) string { return api.Str(v.String()) }
 func printBool(v reflect.Value) string   { return api.Bool(v.Bool()) }
+func printInt(v reflect.Value) string    { return api.Int(v.Int()) }
 
-func parseList(v reflect.Value, f api.Fields) {
-	items := f.Strings("")
+func parseList(v reflect.Value, raw string) {
+	items := single(raw).Strings("")
 	v.Set(reflect.MakeSlice(v.Type(), len(items), len(items)))
 	for i, item := range items {
 		v.Index(i).SetString(item)

@@ -37,16 +37,19 @@ type leaf struct {
 
 func (l leaf) set(v reflect.Value, path, raw string) bool {
 	if path == "" {
-		l.parse(v, api.Fields{"": raw})
+		l.parse(v, raw)
 	}
 	return path == ""
 }
 
 func (l leaf) put(flat api.Fields, at string, v reflect.Value) {
-	isEmpty := v.IsZero() || (v.Kind() == reflect.Slice && v.Len() == 0)
-	if l.always || !isEmpty {
+	if !l.omits(v) {
 		flat[at] = l.print(v)
 	}
+}
+
+func (l leaf) omits(v reflect.Value) bool {
+	return !l.always && (v.IsZero() || (v.Kind() == reflect.Slice && v.Len() == 0))
 }
 
 func (l leaf) types(at string, report func(string, api.Type)) { report(at, l.name) }
@@ -85,6 +88,9 @@ func (p prefixed) set(v reflect.Value, path, raw string) bool {
 }
 
 func (p prefixed) put(flat api.Fields, at string, v reflect.Value) {
+	if l, isLeaf := p.inner.(leaf); isLeaf && l.omits(v) { // most values are zero, and need no path
+		return
+	}
 	p.inner.put(flat, join(at, p.prefix), v)
 }
 
