@@ -21,6 +21,9 @@ PREFIX  := /usr/local
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile
 
+# Go's tools are faster if they collect less garbage.
+build lint portable: export GOGC := 400
+
 build: ## Build bin/peer
 	go build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/peer
 
@@ -54,12 +57,13 @@ apps: ## Run real software from its Compose files, or the tests that match APPS 
 vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; DEBIAN=13, see scripts/vm-test)
 	@scripts/vm-test '$(VM)' $(STAGES)
 
+# `go tool` ignores -trimpath, and would compile the standard library once more.
 lint: ## Check format, vet, staticcheck, the project's own rules, and the dashboard's JavaScript
 	@unformatted=$$(gofmt -l . | grep -v node_modules || true); \
 	  if [[ -n $$unformatted ]]; then echo "Not formatted (run gofmt -w):"; echo "$$unformatted"; exit 1; fi
 	go vet -tags apps,system ./...
 	go vet -tags planted ./sim
-	go tool staticcheck -tags apps,system ./...
+	go run honnef.co/go/tools/cmd/staticcheck -tags apps,system ./...
 	go test -count=1 -tags system ./internal/dev/lint
 	scripts/web lint
 
@@ -82,14 +86,11 @@ fuzz: ## Feed each decoder EXECUTIONS=1000000 inputs that a fuzzer makes up
 
 SEEDS := 20000
 FIRST := 1
-SWEEPS := TestRollouts=500 TestSchedules=300 TestAliases=120 TestTrialSeeds=100
 sim: export GOGC := off
 sim: export GOMEMLIMIT := 512MiB
-sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on; then the SWEEPS of single features
+sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on; then all seeds of each feature's sweep
 	SEEDS=$(SEEDS) FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run TestShortSeeds ./sim
-	for sweep in $(SWEEPS); do \
-	  SEEDS=$${sweep#*=} FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run "^$${sweep%=*}$$" ./sim; \
-	done
+	env -u SEEDS SWEEP=all FIRST=$(FIRST) go test -count=1 -timeout 0 -skip TestShortSeeds ./sim
 
 PEERS := 250
 PODS  := 250

@@ -13,7 +13,7 @@ func withMaintenance(seed uint64) Config {
 
 // TestMaintenanceSeeds checks invariants 17 and 18 under all faults. FIRST and SEEDS select the seeds.
 func TestMaintenanceSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(60))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(60))
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {
 		r, err := Run(withMaintenance(seed))

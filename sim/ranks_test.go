@@ -30,7 +30,7 @@ func withMembers(seed uint64) Config {
 
 // TestMemberSeeds demotes managers and steals members under all faults. FIRST and SEEDS select the seeds.
 func TestMemberSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(200))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(200))
 	var mu sync.Mutex // guards total
 	try := func(seed uint64) {
 		r, err := Run(withMembers(seed))

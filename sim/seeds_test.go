@@ -25,7 +25,7 @@ func withVolumes(seed uint64) Config {
 
 // TestVolumeSeeds moves and copies volumes under all faults. FIRST and SEEDS select the seeds.
 func TestVolumeSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(200))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(200))
 	var mu sync.Mutex // guards total
 	try := func(seed uint64) {
 		r, err := Run(withVolumes(seed))

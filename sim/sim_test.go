@@ -40,11 +40,19 @@ func sampled(n uint64) uint64 {
 	return n
 }
 
+// swept is like sampled, for a sweep of n random seeds. At most 20 of them run, unless the variable SWEEP is "all", as in `make sim`.
+func swept(n uint64) uint64 {
+	if os.Getenv("SWEEP") == "all" {
+		return n
+	}
+	return min(sampled(n), 20)
+}
+
 // TestShortSeeds runs many short seeds, each twice to compare the traces, and checks that they
 // reached every fault and every recovery path. The environment variables FIRST and SEEDS select the
 // seeds.
 func TestShortSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(200))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(200))
 	begin := time.Now()
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {

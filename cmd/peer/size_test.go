@@ -13,7 +13,7 @@ import (
 func TestLinkerCanDropUnusedMethods(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "peer")
 	// Go caches the linker's output with the compiled package main. Without a flag of its own, later builds would print it again.
-	build := exec.CommandContext(t.Context(), "go", "build", "-tags=grpcnotrace", "-gcflags=-dwarf=false",
+	build := exec.CommandContext(t.Context(), "go", "build", "-tags=grpcnotrace", "-gcflags=-dwarflocationlists=false",
 		"-ldflags=-s -w -dumpdep", "-o", program, ".")
 	out, err := build.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "main.main -> ") {

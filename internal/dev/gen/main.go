@@ -79,28 +79,22 @@ func generate(root, out string) error {
 	if err != nil {
 		return fmt.Errorf("find the protobuf compiler (Debian: protobuf-compiler): %w", err)
 	}
-	messages, err := plugin(root, "protoc-gen-go")
+	plugins, err := os.MkdirTemp("", "starling-protoc-")
 	if err != nil {
 		return err
 	}
-	services, err := plugin(root, "protoc-gen-connect-go")
-	if err != nil {
-		return err
+	defer os.RemoveAll(plugins)
+	if _, err := output(root, "go", "build", "-o", plugins,
+		"google.golang.org/protobuf/cmd/protoc-gen-go", "connectrpc.com/connect/cmd/protoc-gen-connect-go"); err != nil {
+		return fmt.Errorf("build the plugins of protoc: %w", err)
 	}
+
+	messages, services := filepath.Join(plugins, "protoc-gen-go"), filepath.Join(plugins, "protoc-gen-connect-go")
 	_, err = output(filepath.Join(root, protoDir), protoc, "-I.",
 		"--plugin="+messages, "--go_out="+out, "--go_opt=paths=source_relative",
 		"--plugin="+services, "--connect-go_out="+out, "--connect-go_opt=paths=source_relative,simple",
 		"starling.proto")
 	return err
-}
-
-// plugin builds a plugin of protoc in the version of go.mod. It returns its name and path, for protoc's flag.
-func plugin(root, name string) (string, error) {
-	path, err := output(root, "go", "tool", "-n", name)
-	if err != nil {
-		return "", fmt.Errorf("build %s: %w", name, err)
-	}
-	return name + "=" + strings.TrimSpace(path), nil
 }
 
 func output(dir, program string, args ...string) (string, error) {
