@@ -33,7 +33,7 @@ func decide(s state, now time.Time) result {
 	images := recordImages(s, templates)
 	s.Slots = images.markOutdated(s.Slots)
 
-	// Has the newest revision failed? That decides what each replica should run in the end. (trial.go, goal.go)
+	// Has the newest revision failed? That decides each replica's final template. (trial.go, goal.go)
 	trial := judgeTrial(s, templates, now)
 	goal := chooseGoal(s, templates, trial)
 
@@ -47,7 +47,7 @@ func decide(s state, now time.Time) result {
 	s.Slots = turns.Slots
 	templates.addStandIns(s)
 
-	// Which pods are created, updated or deleted, within what remains of the bounds? (roll.go)
+	// Which pods are created, updated or deleted, within the remaining bounds? (roll.go)
 	edits := planEdits(turns, targets{Goal: goal.Templates, Allowed: allowed, Candidate: candidate, Paused: s.Paused}, bounds)
 
 	// What does the engine write? (children.go, summary.go, progress.go)

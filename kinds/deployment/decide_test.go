@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/kinds/internal/workload"
 )
 
-// describeResult returns the edits of a decision, or else the turns and what it waits for.
+// describeResult returns the edits of a decision, or else the turns and its reason to wait.
 func describeResult(r result) string {
 	var edits []string
 	for _, c := range r.Children {

@@ -2,9 +2,9 @@
 //
 // Start with decide, in decide.go. It lists the stages of a decision, which is a pure function, and names the file of each:
 //
-//	state.go, reads.go   what a decision knows      derive.go and derive_pods.go compute the reads, lookups.go the rest
+//	state.go, reads.go   a decision's inputs        derive.go and derive_pods.go compute the reads, lookups.go the rest
 //	decide.go            the stages, in order
-//	status.go            what it records            the next decision finds that in state.Last
+//	status.go            its outputs                the next decision finds them in state.Last
 //
 // kind.go connects them with the engine, and deployment.go is the table of fields. explain.go begins the findings.
 //

@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 )
 
-// goal is what the replicas should run in the end.
+// goal has the replicas' final templates.
 type goal struct {
 	// Templates has one for each replica.
 	Templates []hash

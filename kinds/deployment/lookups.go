@@ -29,7 +29,7 @@ type lookups struct {
 	// A deployment's first pods prove their template so. So do those of version 0.3.0, which records no proofs.
 	ProvenAtRest hash
 
-	// These say what the peers of all machines understand: digests in the specs of pods, proofs, and [status.Next].
+	// These are features that all peers must know: digests in the specs of pods, proofs, and [status.Next].
 	AllLockDigests, AllReportProofs, AllDrainAhead bool
 }
 

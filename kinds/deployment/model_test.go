@@ -224,7 +224,7 @@ func (s setup) see(w world) (slots []slot) {
 	return slots
 }
 
-// decision is what the stages that the model covers have concluded.
+// decision is the result of the stages that the model covers.
 type decision struct {
 	turns
 	edits

@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// outcome returns what the deployment still waits for, or else why it rests without the pods that its spec asks for, or nil.
+// outcome returns the deployment's reason to wait, or else why it rests without the pods that its spec asks for, or nil.
 func outcome(s state, c conclusions) error {
 	p := progressOf(s, c.Templates, c.Goal.Templates, s.Paused)
 	noMachine := s.Machines.Count.Present && s.Machines.Count.Value == 0
@@ -64,7 +64,7 @@ func (p progress) done() bool {
 	return p.Finished == p.Replicas && p.Extra == 0 && !p.Proving && !p.AwaitsJob
 }
 
-// describe says what is missing.
+// describe says why the pods are not done.
 func (p progress) describe(s state, goal []hash) string {
 	moving := count(s.Slots, func(pod slot) bool { return pod.awaitsTurn() || pod.moving() })
 

@@ -20,7 +20,7 @@ type edits struct {
 	Now, Next []edit
 }
 
-// targets says what the replicas should run.
+// targets has the desired templates of the replicas.
 type targets struct {
 	// Goal has the template of each replica in the end. Allowed is the same, except for the pods that may not change yet.
 	Goal, Allowed []hash

@@ -111,7 +111,7 @@ func isEverywhere(s state, t *templates, wanted []hash) bool {
 	return progressOf(s, t, wanted, false).done() || (silent > 0 && working >= max(len(wanted)-silent, 1))
 }
 
-// currentTrial returns the recorded trial, or the next one, with what the pods show about earlier ones.
+// currentTrial returns the recorded trial, or the next one, with the pods' evidence about earlier ones.
 func currentTrial(s state, t *templates, wanted []hash) trial {
 	id, pins := newTrialID(s.Revisions.Newest, t.Newest, s.Retry), configPins(s.Revisions.Pins.Value)
 	trial := s.Last.Trial

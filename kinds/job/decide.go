@@ -72,7 +72,7 @@ func summarize(s state, runs []run, times timetable, c *clock) status {
 	return out
 }
 
-// outcome returns what the job waits for, its failure, or nil. The last failure counts until a later run is open or has succeeded.
+// outcome returns the job's reason to wait, its failure, or nil. The last failure counts until a later run is open or has succeeded.
 func outcome(runs []run) (err error) {
 	for _, r := range runs {
 		switch _, isPending := errors.AsType[*lifecycle.Pending](err); {

@@ -20,7 +20,7 @@ func replaceForRestore(s state, runs []run) []run {
 	return runs
 }
 
-// confirmRestore returns [status.HaltedFor] once no pod can run, and what the job waits for.
+// confirmRestore returns [status.HaltedFor] once no pod can run, and the job's reason to wait.
 func confirmRestore(s state, runs []run) (haltedFor string, wait error) {
 	if slices.ContainsFunc(runs, func(r run) bool { return s.mayRun(r.name) }) {
 		return "", &lifecycle.Pending{Message: volume.Stopping}

@@ -51,7 +51,7 @@ type volumesHome struct {
 	Missing string `path:"missing"`
 }
 
-// forAdmit is what the pod's machine has to offer.
+// forAdmit has the resources of the pod's machine.
 type forAdmit struct {
 	Capacity capacity `path:"machine.capacity"`
 	// Listening names the programs of the machine that listen on host ports of the pod, by port.
@@ -111,7 +111,7 @@ type forContainer struct {
 	AwaitedSidecars map[string]bool `path:"awaited"`
 }
 
-// forReady is what readiness depends on, beside the status of the containers.
+// forReady has the conditions of readiness, beside the status of the containers.
 type forReady struct {
 	// Probed has the [Generation] of each container with a startup or readiness probe. So a restart runs the step again.
 	Probed map[string]string `path:"probed"`

@@ -52,7 +52,7 @@ func (r resolution) source() digests.Source {
 	return digests.Source{Image: r.image, Refresh: refresh}
 }
 
-// imageState is what the step image knows about one container.
+// imageState is the step image's input for one container.
 type imageState struct {
 	Container string
 	// Wanted is the resolution that the spec asks for. Last is the one in the status, or zero.

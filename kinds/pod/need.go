@@ -16,7 +16,7 @@ import (
 
 // This file puts a [placementRequest] into the terms of package sched.
 
-// need returns what a pod asks of a machine, with the machines that have refused it or that it has to leave.
+// need returns a pod's demands on a machine, with the machines that have refused it or that it has to leave.
 func (r placementRequest) need(v lifecycle.View) sched.Need {
 	spec := api.Fields(r.Spec)
 	reserved := Reservation(spec)
@@ -62,7 +62,7 @@ func (r placementRequest) keepsChecking(v lifecycle.View, machine string) bool {
 		!features.Lacks(m.Select("status.version", features.Field), features.Traffic) // some earlier releases don't
 }
 
-// machines returns the machines that a pod could run on, and adds to its need what speaks against them.
+// machines returns the machines that a pod could run on, and adds to its need the objections to them.
 func (r placementRequest) machines(v lifecycle.View, need *sched.Need) []sched.Machine {
 	machines := candidates(v, []api.Key{r.Key}, r.Spec.Runtime(), need.Ports)
 	if only := r.Spec.Parent().Machine(); only != "" {

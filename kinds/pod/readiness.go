@@ -124,7 +124,7 @@ func reportsOf(v lifecycle.View, podID string) probeReports {
 	}
 }
 
-// whyNotRunning returns what the containers of a pod wait for, or nil if they have ended.
+// whyNotRunning returns why the containers of a pod wait, or nil if they have ended.
 func (r readyReads) whyNotRunning(reports probeReports) error {
 	roleOf := func(container string) string { return r.Spec.Containers().Get(container).Role() }
 	sidecars := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Probed)), func(name string) bool {

@@ -14,7 +14,7 @@ import (
 
 // This file translates a pod's spec for the runtime.
 
-// sandbox returns what the containers of a pod share. machine is the address of its machine.
+// sandbox returns the shared settings of a pod's containers. machine is the address of its machine.
 func sandbox(pod api.Key, id string, r containerReads, machine netip.Addr) host.PodSandbox {
 	spec := r.Spec
 	s := host.PodSandbox{

@@ -2,7 +2,7 @@ package pod
 
 // This file decides whether a pod's containers may run. The runtime decides which of them it has to replace.
 
-// startState is what [decideStart] knows.
+// startState is the input of [decideStart].
 type startState struct {
 	// Restoring is true while no container may run, because a volume is restored or converted.
 	Restoring bool
@@ -18,7 +18,7 @@ type startState struct {
 	SettingChanged bool
 }
 
-// startAction is what the step container does.
+// startAction is the next action of the step container.
 type startAction string
 
 const (

@@ -11,7 +11,7 @@ import (
 // failuresPerSetback is how often the step transfer may fail before the step send runs again.
 const failuresPerSetback = 3
 
-// derive returns what the steps read of the claims, the group and the machines.
+// derive returns the steps' reads from the claims, the group and the machines.
 func derive(g *group, o *lifecycle.Object) (d derived) {
 	s := g.self
 	d.Claim, d.location, d.move = claimOf(s.Claim), g.location(), moveOf(s)
@@ -56,7 +56,7 @@ func (g *group) location() location {
 	return l
 }
 
-// causesToMove returns a fingerprint of what may change the group's target. Nothing parses it.
+// causesToMove returns a fingerprint of the possible causes of a new target for the group. Nothing parses it.
 func (g *group) causesToMove() (causes []string) {
 	for _, machine := range append(g.preferred(), g.self.Home()) {
 		causes = append(causes, machine, fmt.Sprint(g.usable(machine, 0), g.c.Member(machine).Alive))

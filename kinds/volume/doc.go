@@ -1,9 +1,9 @@
 // Package volume defines the kind Volume: data that has one home, and that pods follow.
 //
-// Start with states.go. It has the volume's states, what leads from one to the next, and the conditions of a failover.
+// Start with states.go. It has the volume's states, their transitions, and the conditions of a failover.
 //
-//	facts.go, group.go    what those decisions know
-//	derive.go, reads.go   what each step reads        status.go has what it writes
+//	facts.go, group.go    the inputs of those decisions
+//	derive.go, reads.go   each step's reads           status.go has its outputs
 //	kind.go               the steps, in order         scheduler.go, hold.go, copies.go, move.go, sync.go and backup.go do their work
 //
 // volume.go is the table of fields, and explain.go begins the findings.

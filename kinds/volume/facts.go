@@ -12,7 +12,7 @@ import (
 // A fact that needs the cluster is a function. Looking it up has effects: the volume is evaluated again when anything that it has read
 // changes or a deadline passes, and the voters may be asked. So a decision calls only those that it needs.
 
-// homeFacts are what [transition] knows. The home is that of the volume's claim.
+// homeFacts are the inputs of [transition]. The home is that of the volume's claim.
 type homeFacts struct {
 	Volume State
 	// Group includes the volume, and Users are the pods of all of them.
@@ -23,7 +23,7 @@ type homeFacts struct {
 	AwaitedWorkload func(Restore) (key string, replaced bool)
 	// HomeSilentFor reports whether gossip has found the home silent for that long. A removed one needs no time.
 	HomeSilentFor func(time.Duration) bool
-	// AskVoters asks whether the home is silent, and returns what is known so far. An answer causes another evaluation.
+	// AskVoters asks whether the home is silent, and returns the answer so far. An answer causes another evaluation.
 	AskVoters func() lifecycle.Member
 	// SwapsRoles reports whether a synchronous volume's home has stopped its pods for a shutdown, and its copy can take over.
 	SwapsRoles func(State) bool
@@ -54,7 +54,7 @@ func (g *group) homeFacts() homeFacts {
 	}
 }
 
-// locateFacts are what [locate] knows beside its reads.
+// locateFacts are the inputs of [locate] beside its reads.
 type locateFacts struct {
 	Key         api.Key
 	Belongs     func(machine string) bool
@@ -72,7 +72,7 @@ func locateFactsOf(v lifecycle.View, key api.Key) locateFacts {
 // anyMachine lets [moveFacts.Fit] choose among all machines.
 const anyMachine = ""
 
-// moveFacts are what [chooseTarget] knows.
+// moveFacts are the inputs of [chooseTarget].
 type moveFacts struct {
 	Key   api.Key
 	Home  string

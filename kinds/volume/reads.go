@@ -42,7 +42,7 @@ type location struct {
 	Tried []string `path:"tried"`
 }
 
-// nextHome says what the step hold should do, and where.
+// nextHome has the next task of the step hold, and its machine.
 type nextHome struct {
 	// Machine should hold the volume. It is always present, and "" if there is neither a claim nor a request.
 	Machine codec.Optional[string] `path:"machine"`
@@ -79,7 +79,7 @@ type evacuation struct {
 	Evacuated string `path:"evacuated"`
 }
 
-// copyRound says what is special about the next round of copies.
+// copyRound has the special terms of the next round of copies.
 type copyRound struct {
 	syncPartners
 	// Unused is true until a pod of the volume is first ready. A copy from that time is early; see [portableCopies.Early].

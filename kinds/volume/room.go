@@ -11,7 +11,7 @@ import (
 
 // The free space of machines is not in the log. So a volume notes the machines that have refused it, and tries the others first.
 
-// purpose is what a machine needs room for.
+// purpose says why a machine needs room.
 type purpose int
 
 const (

@@ -9,7 +9,7 @@ import (
 )
 
 // This file is the state machine of a volume. No state is stored: each evaluation computes it from the log and the members, so a
-// volume resumes after any crash. The functions here are pure, and facts.go gathers what they know.
+// volume resumes after any crash. The functions here are pure, and facts.go gathers their inputs.
 //
 // The state has two parts, which change independently. The [phase] says which data is the volume's, and the [move] whether that data
 // is on its way to another machine.
@@ -98,7 +98,7 @@ func locate(r locateReads, last locateStatus, f locateFacts) (locateStatus, erro
 	return out, nil
 }
 
-// failoverConditions are what makes a volume fail over: all of them must hold, and no request for other data or rollback may be pending.
+// failoverConditions make a volume fail over: all of them must hold, and no request for other data or rollback may be pending.
 //
 // They are checked in order, up to the first that does not hold. So the voters are asked only after the grace.
 //

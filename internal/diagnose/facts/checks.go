@@ -24,7 +24,7 @@ type Collectors struct {
 	Advice, Updates, Shipping, Metrics func(context.Context) ([]finding.Finding, error)
 }
 
-// Checks returns what this machine observes.
+// Checks returns this machine's checks.
 func (c Collectors) Checks() []observe.Check {
 	return keepingRunCauses(c.Containers.Core, []observe.Check{
 		observe.NewCheck("the machine", time.Minute, c.Doctor.findings),

@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// Part names a part whose absence changes what a step does, and not just the answer to one call. Steps ask [Host.Has] for
+// Part names a part whose absence changes a step's course, and not just the answer to one call. Steps ask [Host.Has] for
 // these, and for no others.
 type Part int
 

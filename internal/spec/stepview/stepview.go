@@ -1,7 +1,7 @@
 // Package stepview reads the optional parts of a [lifecycle.View], for the built-in kinds.
 //
 // The engine's views are [Complete], which the compiler checks. A test's fake may lack parts, and so does a view that wraps
-// another, such as a forecast's. Each function says what it returns then.
+// another, such as a forecast's. Each function names its fallback.
 package stepview
 
 import (

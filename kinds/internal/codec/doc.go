@@ -1,6 +1,6 @@
 // Package codec turns the structs that a step decides with into flat fields, and back.
 //
-// The flat form is what the log stores and what the engine hashes. A step's logic sees only structs: one for its reads, and one for
+// The log stores the flat form, and the engine hashes it. A step's logic sees only structs: one for its reads, and one for
 // its outputs. [Paths] derives the step's Reads and Outputs from them, so it can't read a field that it has not declared.
 //
 // A tag gives each field its path, relative to the struct that holds it:

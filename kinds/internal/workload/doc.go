@@ -1,2 +1,2 @@
-// Package workload has what the decisions of pods, deployments and jobs have in common: some derived fields, and the form of a result.
+// Package workload has the shared parts of the decisions of pods, deployments and jobs: some derived fields, and the form of a result.
 package workload
