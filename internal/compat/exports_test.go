@@ -198,7 +198,8 @@ func importable(t *testing.T, dir string) *apidiff.Module {
 		}
 	}
 
-	cfg.Mode = packages.NeedName | packages.NeedTypes
+	// With NeedDeps, the types come from the source. Otherwise each release would be compiled, with its own versions of the libraries.
+	cfg.Mode = packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps
 	typed, err := packages.Load(cfg, public...)
 	if err != nil || packages.PrintErrors(typed) > 0 {
 		t.Fatalf("load the packages in %s: %v", dir, err)
