@@ -43,7 +43,7 @@ demo: ## Bring up three machines on this one and run the examples (calls sudo)
 test: ## Run the tests that need only Go, and a sample of each simulation (SHUFFLE=on for a random order)
 	@scripts/test
 
-test-system: ## Run all other tests and seeds (root; installs Debian packages)
+test-system: ## Run all other tests, and more seeds (root; installs Debian packages)
 	@[[ $$EUID -eq 0 ]] || { echo 'These tests need root. Run: sudo env "PATH=$$PATH" make test-system' >&2; exit 1; }
 	@scripts/packages test
 	@scripts/test system
@@ -88,9 +88,9 @@ SEEDS := 20000
 FIRST := 1
 sim: export GOGC := off
 sim: export GOMEMLIMIT := 512MiB
-sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on; then all seeds of each feature's sweep
+sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on; then all seeds of the other simulations
 	SEEDS=$(SEEDS) FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run TestShortSeeds ./sim
-	env -u SEEDS SWEEP=all FIRST=$(FIRST) go test -count=1 -timeout 0 -skip TestShortSeeds ./sim
+	env -u SEEDS -u FIRST ALL_SEEDS=1 go test -count=1 -timeout 0 -v -skip TestShortSeeds ./sim
 
 PEERS := 250
 PODS  := 250

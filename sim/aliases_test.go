@@ -13,7 +13,7 @@ import (
 
 // TestAliases lets machines choose the same alias under all faults. FIRST and SEEDS select the seeds.
 func TestAliases(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(120))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(120))
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {
 		r, err := run(short(seed), hooks{weather: func(w *weather) { w.aliases = true }})

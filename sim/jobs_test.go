@@ -56,7 +56,7 @@ func scheduledStarts(t *testing.T, seed uint64) map[string]int {
 
 // No scheduled time starts twice, and the one after the faults starts. FIRST and SEEDS select the seeds.
 func TestSchedules(t *testing.T) {
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", swept(300))
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(300))
 	var during atomic.Uint64
 	each(first, n, func(seed uint64) {
 		starts := scheduledStarts(t, seed)

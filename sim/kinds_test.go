@@ -12,7 +12,7 @@ const kindSeeds = 60
 func TestOwnKinds(t *testing.T) {
 	all := newFigures()
 	var mu sync.Mutex // guards all
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", swept(kindSeeds))
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(kindSeeds))
 	each(first, n, func(seed uint64) {
 		r, err := run(short(seed), hooks{weather: func(w *weather) { w.kinds = true }})
 		mu.Lock()
@@ -20,13 +20,7 @@ func TestOwnKinds(t *testing.T) {
 		report(t, err)
 		all.Add(r.Figures)
 	})
-	for _, what := range []string{
+	wantEvents(t, all, n >= fewSeeds,
 		"a loop of people's is called for db:volume", "a loop of people's is called for db:serve", "a loop of people's is called for db:note",
-		"a loop of people's is called for audit:check", "a loop of people's takes a step back",
-	} {
-		if n >= kindSeeds && all.Sometimes[what] == 0 {
-			t.Errorf("in %d seeds it never happened: %s", n, what)
-		}
-		t.Logf("%s: %d times", what, all.Sometimes[what])
-	}
+		"a loop of people's is called for audit:check", "a loop of people's takes a step back")
 }

@@ -13,7 +13,7 @@ func withMaintenance(seed uint64) Config {
 
 // TestMaintenanceSeeds checks invariants 17 and 18 under all faults. FIRST and SEEDS select the seeds.
 func TestMaintenanceSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(60))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(60))
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {
 		r, err := Run(withMaintenance(seed))
@@ -23,15 +23,9 @@ func TestMaintenanceSeeds(t *testing.T) {
 		report(t, err)
 	})
 
-	for _, what := range []string{
-		"a serving pod gets its turn to move", "a pod of a deployment leaves a drained machine",
-		"a machine shuts down", "a volume fails over after a shutdown",
-	} {
-		t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n)
-		if n >= 60 && total.Sometimes[what] == 0 {
-			t.Fail()
-		}
-	}
+	wantEvents(t, total, n >= fewSeeds,
+		"a serving pod gets its turn to move", "a pod of a deployment leaves a drained machine", "a machine shuts down")
+	wantEvents(t, total, n >= 60, "a volume fails over after a shutdown")
 }
 
 // In this seed, the additional pod has to move too, and finds no room. That must not let another pod move beyond the bounds.

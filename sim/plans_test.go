@@ -154,7 +154,7 @@ func (w *World) checkPlan(edit peer.Edit) (kept int) {
 // TestWhatAPlanSaysStaysStays checks invariant 16. FIRST and SEEDS select the seeds.
 func TestWhatAPlanSaysStaysStays(t *testing.T) {
 	var mu sync.Mutex // guards kept
-	kept, first, n := 0, number(t, "FIRST", 1), number(t, "SEEDS", swept(60))
+	kept, first, n := 0, number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(60))
 	each(first, n, func(seed uint64) {
 		w, err := quietWorld(seed)
 		if err != nil {

@@ -30,7 +30,8 @@ func withMembers(seed uint64) Config {
 
 // TestMemberSeeds demotes managers and steals members under all faults. FIRST and SEEDS select the seeds.
 func TestMemberSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(200))
+	// CI runs enough seeds to see the thief try everything.
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", max(manySeeds(200), sampled(100)))
 	var mu sync.Mutex // guards total
 	try := func(seed uint64) {
 		r, err := Run(withMembers(seed))
@@ -48,15 +49,10 @@ func TestMemberSeeds(t *testing.T) {
 		}
 	}
 
-	reached := []string{
-		"a manager is demoted", "a former log is attacked", "a thief's lie about its own object counts", "a volume moves",
-		"a volume fails over", "a leased pod is taken over", "an old disk takes a thief for a manager",
-	}
-	for _, what := range append(reached, thiefMustTry(t)...) {
-		if t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n); n >= 200 && total.Sometimes[what] == 0 {
-			t.Fail()
-		}
-	}
+	wantEvents(t, total, n >= 100, thiefMustTry(t)...)
+	wantEvents(t, total, n >= 100, "a manager is demoted", "a former log is attacked", "a volume moves")
+	wantEvents(t, total, n >= 200, "a thief's lie about its own object counts",
+		"a volume fails over", "a leased pod is taken over", "an old disk takes a thief for a manager")
 }
 
 // In this seed, a manager's undo fails after the pod has moved to a thief, which has reported false outputs of that step.

@@ -16,7 +16,7 @@ import (
 func TestRollouts(t *testing.T) {
 	all := newFigures()
 	var mu sync.Mutex // guards all
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", swept(500))
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(500))
 	each(first, n, func(seed uint64) {
 		cfg := short(seed)
 		r, err := run(cfg, hooks{weather: func(w *weather) { w.roll = true }})

@@ -25,7 +25,7 @@ func withVolumes(seed uint64) Config {
 
 // TestVolumeSeeds moves and copies volumes under all faults. FIRST and SEEDS select the seeds.
 func TestVolumeSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(200))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(200))
 	var mu sync.Mutex // guards total
 	try := func(seed uint64) {
 		r, err := Run(withVolumes(seed))
@@ -40,11 +40,8 @@ func TestVolumeSeeds(t *testing.T) {
 	for most := n + 2000; n >= 200 && n < most && total.Sometimes["a volume fails over"] == 0; n++ {
 		try(first + n)
 	}
-	for _, what := range []string{"a volume fails over", "a volume is copied", "a volume moves"} {
-		if t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n); n >= 200 && total.Sometimes[what] == 0 {
-			t.Fail()
-		}
-	}
+	wantEvents(t, total, n >= fewSeeds, "a volume is copied", "a volume moves")
+	wantEvents(t, total, n >= 200, "a volume fails over")
 }
 
 // mild turns off the faults that would make a recorded seed take another course than the one that found its bug.

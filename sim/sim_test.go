@@ -40,19 +40,33 @@ func sampled(n uint64) uint64 {
 	return n
 }
 
-// swept is like sampled, for a sweep of n random seeds. At most 20 of them run, unless the variable SWEEP is "all", as in `make sim`.
-func swept(n uint64) uint64 {
-	if os.Getenv("SWEEP") == "all" {
+// fewSeeds is the number of random seeds that CI runs for each feature.
+const fewSeeds = 20
+
+// manySeeds is like sampled, for n random seeds. Only fewSeeds of them run, unless ALL_SEEDS is set, as in `make sim`.
+func manySeeds(n uint64) uint64 {
+	if os.Getenv("ALL_SEEDS") != "" {
 		return n
 	}
-	return min(sampled(n), 20)
+	return min(sampled(n), fewSeeds)
+}
+
+// wantEvents logs how often each event happened. If enough seeds have run, each must have happened.
+func wantEvents(t *testing.T, total Figures, enough bool, events ...string) {
+	t.Helper()
+	for _, what := range events {
+		t.Logf("%s: %d times", what, total.Sometimes[what])
+		if enough && total.Sometimes[what] == 0 {
+			t.Errorf("it never happened: %s", what)
+		}
+	}
 }
 
 // TestShortSeeds runs many short seeds, each twice to compare the traces, and checks that they
 // reached every fault and every recovery path. The environment variables FIRST and SEEDS select the
 // seeds.
 func TestShortSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(200))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(200))
 	begin := time.Now()
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {

@@ -15,7 +15,7 @@ func withSync(seed uint64) Config {
 // TestSyncSeeds runs synchronous volumes under all faults. FIRST and SEEDS select the seeds.
 func TestSyncSeeds(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // as `peer sim` does
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", swept(50))
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(50))
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {
 		simulate := Run

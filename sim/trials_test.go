@@ -18,7 +18,7 @@ func trying(w *weather) {
 func TestTrialSeeds(t *testing.T) {
 	all := newFigures()
 	var mu sync.Mutex // guards all
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", swept(100))
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(100))
 	each(first, n, func(seed uint64) {
 		r, err := run(short(seed), hooks{weather: trying})
 		mu.Lock()
