@@ -31,8 +31,8 @@ func number(t testing.TB, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// sampled returns how many of n seeds or events a test runs: all, or with -short one in a hundred. Call it in the file of
-// the test, by which scripts/test finds those that it has to run in full.
+// sampled returns how many of n seeds or events a test runs: all, or with -short one in a hundred. Call it in the test's own
+// file: scripts/test looks for the call to find the tests that it must run in full.
 func sampled(n uint64) uint64 {
 	if testing.Short() {
 		return max(n/100, 1)
@@ -62,8 +62,8 @@ func wantEvents(t *testing.T, total Figures, enough bool, events ...string) {
 	}
 }
 
-// TestShortSeeds runs many short seeds, each twice to compare the traces, and checks that they
-// reached every fault and every recovery path. The environment variables FIRST and SEEDS select the
+// TestShortSeeds runs many short seeds, each twice to compare the traces, and checks that 200 or more
+// reach every fault and every recovery path. The environment variables FIRST and SEEDS select the
 // seeds.
 func TestShortSeeds(t *testing.T) {
 	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", manySeeds(200))

@@ -65,7 +65,7 @@ func explainer() lifecycle.Explainer {
 // supports returns a deployment's pods, and the job that its rollout waits for.
 func supports(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
 	list := []lifecycle.Support{{Keys: backend.Children(s, of.Object.Key).Keys(), Vital: true}}
-	if len(pod.Required(of.Object.Fields)) == 0 { // as in most deployments, and quicker to see
+	if len(pod.Required(of.Object.Fields)) == 0 { // no job can be awaited, so the derived fields need no decoding
 		return list
 	}
 	if job, err := s.Parse(derivedOf(of.Object).Revisions.AwaitedJob); err == nil {
@@ -177,11 +177,9 @@ func newestPods(pods backend.Pods) []string {
 
 // withoutSurgeRoom reports a rollout whose additional pod fits on no machine, while all the others serve.
 func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	b := currentBounds(o)
 	pods := backend.Children(s, o.Key)
-	if len(pods) < 2 { // one has to serve, and one to wait
-		return nil
-	}
-	if b := currentBounds(o); b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < max(b.replicas, 1) {
+	if b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < max(b.replicas, 1) {
 		return nil
 	}
 
