@@ -37,10 +37,12 @@ const (
 	Sync = 13
 	// Orderly adds overlapping pods on a volume, trials of revisions by their own probes, and the order in which pods stop.
 	Orderly = 14
+	// Projects adds revisions of projects, one-off pods, hooks, and the error pages and maintenance of sites.
+	Projects = 15
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Orderly }
+func Latest() int { return Projects }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
