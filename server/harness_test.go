@@ -108,9 +108,13 @@ type user struct {
 }
 
 func (m *machine) user(name string, roles ...identity.Role) user {
+	return m.as(identity.User{Name: name, Roles: roles})
+}
+
+func (m *machine) as(who identity.User) user {
 	gate := access.Gate{
 		Identify: func(context.Context) (access.Caller, error) {
-			return access.Caller{Kind: access.User, User: identity.User{Name: name, Roles: roles}, Users: &identity.Users{}}, nil
+			return access.Caller{Kind: access.User, User: who, Users: &identity.Users{}}, nil
 		},
 		Refuse:  func(err error) error { return connect.NewError(connect.CodePermissionDenied, err) },
 		Journal: access.NewJournal(slog.New(slog.DiscardHandler), time.Now),

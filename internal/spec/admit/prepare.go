@@ -27,6 +27,8 @@ type Secrets struct {
 	Vault Vault
 	// Random returns a new password.
 	Random func(length int64) string
+	// Unattended keeps generated passwords out of the notes, which may end up in the log of a CI job.
+	Unattended bool
 }
 
 // Mode says what [Prepare] adds to edits.
@@ -48,7 +50,7 @@ type Prepared struct {
 	Edits []peer.Edit
 	// Items has the new values. The caller must store them before it writes the edits.
 	Items []vault.Item
-	// Notes lists the additions and omissions, for people. It shows each generated password, once.
+	// Notes lists the additions and omissions, for people. It shows each generated password once, unless the caller is unattended.
 	Notes []string
 }
 
@@ -143,7 +145,13 @@ func (p *Prepared) addPassword(ctx context.Context, s Secrets, want lifecycle.Pa
 	password := s.Random(cmp.Or(e.Fields.Int(api.Child(secret.Generate, want.Name)), defaultLength))
 	e.Fields = e.Fields.Clone()
 	e.Fields[field] = api.Str(password)
-	p.Notes = append(p.Notes, fmt.Sprintf("%s got the %s %s %s", want.Secret, want.Name, password, want.Purpose))
+
+	note := fmt.Sprintf("%s got the %s %s %s", want.Secret, want.Name, password, want.Purpose)
+	if s.Unattended {
+		note = fmt.Sprintf("%s got a %s %s; print it with `peer secret reveal %s/%s %[2]s`",
+			want.Secret, want.Name, want.Purpose, want.Secret.Namespace, want.Secret.Name)
+	}
+	p.Notes = append(p.Notes, note)
 	return nil
 }
 

@@ -107,7 +107,8 @@ func (w Writer) authorize(ctx context.Context, by string, edits []peer.Edit) (st
 }
 
 func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode) (admit.Prepared, error) {
-	return admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random}, edits, mode)
+	unattended := access.CallerOf(ctx).User.IsToken()
+	return admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
 }
 
 // commit hands prepared edits to the core, and returns its answer with the warnings.
