@@ -74,7 +74,7 @@ func (p *conversion) adopt(ctx context.Context, o Options) error {
 	if o.Adoption == nil {
 		return nil
 	}
-	a, err := o.Adoption(ctx, p.source.Name, nameOf(p.source.Name))
+	a, err := o.Adoption(ctx, p.source.Name, Namespace(p.source.Name))
 	if a == nil || err != nil {
 		return err
 	}

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/types"
+	imagename "github.com/distribution/reference"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/compose/internal/computer"
 )
 
 // Build says how to build an image.
@@ -23,21 +22,6 @@ type Build struct {
 	Dockerfile string
 	// Flags are for the build command of docker, podman and buildah.
 	Flags []string
-}
-
-// Find returns the files that Compose reads in a directory by default.
-func Find(dir string) (files []string) {
-	for _, names := range [][]string{cli.DefaultFileNames, cli.DefaultOverrideFileNames} {
-		i := slices.IndexFunc(names, func(name string) bool {
-			_, err := computer.Local().Stat(filepath.Join(dir, name))
-			return err == nil
-		})
-		if i < 0 {
-			break
-		}
-		files = append(files, filepath.Join(dir, names[i]))
-	}
-	return files
 }
 
 func (s *service) build(image string) {
@@ -103,48 +87,79 @@ func (s *service) build(image string) {
 	}
 }
 
-// buildAll builds the images, and makes all services that name one use the result.
+// buildAll builds the images, and makes all containers that name one use the result.
 func (p *conversion) buildAll(ctx context.Context, build func(context.Context, Build) (string, error)) error {
 	for _, b := range p.builds {
 		built, err := build(ctx, b)
 		if err != nil {
 			return err
 		}
-		for _, fields := range p.Objects {
-			for _, at := range imageFields(fields) {
-				if fields.String(at) == b.Image {
-					fields[at] = api.Str(built)
-				}
-			}
+		for _, use := range p.usesOf(b.Image) {
+			use.fields[use.path] = api.Str(built)
 		}
 	}
 	return nil
 }
 
-// keepImages makes services keep the digests that they were deployed with. The tag may mean a later build that has failed.
+// keepImages makes containers keep the digests that they were deployed with. The tag may mean a later build that has failed, or that of
+// another project. A container without a digest gets that of another one with the same image.
 func (p *Project) keepImages(ctx context.Context, c Cluster) error {
-	for key, fields := range p.Objects {
-		for _, at := range imageFields(fields) {
-			image := fields.String(at)
-			if !slices.Contains(p.unbuilt, image) {
-				continue
-			}
-			old, err := get(ctx, c, key)
+	for _, image := range unique(p.unbuilt) {
+		var shared string
+		var lacking []imageUse
+		for _, use := range p.usesOf(image) {
+			old, err := get(ctx, c, use.key)
 			if err != nil {
 				return err
 			}
-			if deployed := api.Fields(old.GetFields()).String(at); strings.HasPrefix(deployed, image+"@") {
-				fields[at] = api.Str(deployed)
+
+			deployed := api.Fields(old.GetFields()).String(use.path)
+			if tag, _, pinned := strings.Cut(deployed, "@"); pinned && sameImage(tag, image) {
+				use.fields[use.path], shared = api.Str(deployed), cmp.Or(shared, deployed)
+			} else {
+				lacking = append(lacking, use)
 			}
+		}
+
+		for _, use := range lacking {
+			use.fields[use.path] = api.Str(cmp.Or(shared, use.fields.String(use.path)))
 		}
 	}
 	return nil
 }
 
-// imageFields returns the paths of the images of an object's containers.
-func imageFields(f api.Fields) (paths []string) {
-	for _, container := range f.Keys("spec.containers") {
-		paths = append(paths, api.Child("spec.containers", container)+".image")
+// imageUse is the field of an object that names the image of a container.
+type imageUse struct {
+	key    api.Key
+	fields api.Fields
+	path   string
+}
+
+// usesOf returns the containers that name an image, in the project's objects and in the specs beside them.
+func (p *Project) usesOf(image string) (uses []imageUse) {
+	var specs []api.Spec
+	for _, key := range p.Keys() {
+		specs = append(specs, api.Spec{Key: key, Fields: p.Objects[key]})
 	}
-	return paths
+
+	for _, s := range append(specs, p.beside...) {
+		for _, container := range s.Fields.Keys("spec.containers") {
+			path := api.Child("spec.containers", container) + ".image"
+			if sameImage(s.Fields.String(path), image) {
+				uses = append(uses, imageUse{s.Key, s.Fields, path})
+			}
+		}
+	}
+	return uses
+}
+
+// sameImage reports whether two names mean one image, as shop and shop:latest do.
+func sameImage(a, b string) bool {
+	full := func(name string) string {
+		if named, err := imagename.ParseDockerRef(name); err == nil {
+			return named.String()
+		}
+		return name
+	}
+	return a == b || full(a) == full(b)
 }

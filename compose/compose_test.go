@@ -145,6 +145,26 @@ func TestApplyKeepsTheDeployedImage(t *testing.T) {
 	}
 }
 
+func TestSpecsBesideTheFilesGetTheDigestsOfTheBuilds(t *testing.T) {
+	const services = `a: {image: a, build: .}, b: {image: b}`
+	first, _ := cluster{}.plan(t, services, Options{Build: build})
+
+	for name, o := range map[string]Options{"deploy": {Build: build}, "apply": {}, "--without": {Build: build, Without: []string{"a"}}} {
+		key, other := api.Key{Kind: "Job", Namespace: "p", Name: "nightly"}, "spec.containers.other.image"
+		job := api.Fields{app + "image": `"a:latest"`, other: `"a:2"`}
+		o.Beside = []api.Spec{{Key: key, Fields: job}}
+		c := cluster(maps.Clone(first.Objects))
+		if len(o.Without) > 0 {
+			c[key] = api.Fields{app + "image": `"a@sha256:1"`}
+		}
+
+		c.plan(t, services, o)
+		if job.String(app+"image") != "a@sha256:1" || job.String(other) != "a:2" {
+			t.Errorf("%s: the job is %v; want the digest of the build in app only", name, job)
+		}
+	}
+}
+
 func TestJobChangesWithItsFiles(t *testing.T) {
 	job := func(comment string) string {
 		p, _ := cluster{}.plan(t, `a: {image: a, restart: "no", volumes: ["./compose.yaml:/f:ro"]}} # `+comment, Options{})

@@ -209,6 +209,9 @@ func (c *inspection) include(settings map[string]any, dir string, variables type
 	if err != nil {
 		return err
 	}
+	for name := range variables {
+		c.vars.ofIncludes[name] = true
+	}
 
 	for _, path := range files {
 		if err := c.referenced(path, home, variables); err != nil {

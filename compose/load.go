@@ -30,6 +30,12 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		return err
 	}
 
+	name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName])
+	if name != "" {
+		details.Environment[consts.ComposeProjectName] = name
+	}
+	p.vars.stored = p.vars.storedIn(ctx, o.Cluster, details.Environment)
+
 	profiles := o.Profiles
 	if len(profiles) == 0 {
 		profiles = strings.Split(strings.ReplaceAll(details.Environment[consts.ComposeProfiles], " ", ""), ",")
@@ -42,7 +48,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		l.Profiles, l.SkipResolveEnvironment, l.SkipResolveLabels = profiles, true, true
 		l.ResolvePaths = false // until markSources has seen them
 
-		if name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName]); name != "" {
+		if name != "" {
 			l.SetProjectName(name, true)
 		} else {
 			l.SetProjectName(loader.NormalizeProjectName(filepath.Base(details.WorkingDir)), false)
@@ -95,12 +101,7 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 		details.Environment["PWD"], _ = p.computer.Abs(".")
 	}
 
-	envFiles := o.EnvFiles
-	disabled, _ := strconv.ParseBool(p.computer.Getenv(consts.ComposeDisableDefaultEnvFile))
-	if len(envFiles) == 0 && !disabled {
-		envFiles = defaultEnvFile(p.computer, p.dir)
-	}
-	details.Environment, err = p.readVariables(details.Environment, envFiles)
+	details.Environment, err = p.readVariables(details.Environment, p.envFiles(o, p.dir))
 	if err != nil {
 		return details, err
 	}
@@ -116,6 +117,15 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: path, Content: content})
 	}
 	return details, nil
+}
+
+// envFiles returns the files of variables that the options name, or else the .env of a directory.
+func (p *conversion) envFiles(o Options, dir string) []string {
+	disabled, _ := strconv.ParseBool(p.computer.Getenv(consts.ComposeDisableDefaultEnvFile))
+	if len(o.EnvFiles) > 0 || disabled {
+		return o.EnvFiles
+	}
+	return defaultEnvFile(p.computer, dir)
 }
 
 // defaultEnvFile returns the .env of a directory, if it has one.
@@ -173,6 +183,7 @@ func (p *conversion) readServiceFiles() (err error) {
 // environmentOf returns the variables of a service, and those of its files that it lacks.
 func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEquals, error) {
 	own := s.Environment.Resolve(p.source.Environment.Resolve)
+	p.vars.passOn(own, p.source.Environment)
 	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Outer: func(name string) (string, bool) {
 		if text, ok := p.source.Environment[name]; ok {
 			return text, true

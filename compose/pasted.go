@@ -28,14 +28,14 @@ const unnamed = "unnamed_pasted_project"
 const withFiles = "Pasted text reads no file of this computer. Run `peer deploy` in the project's directory."
 
 // ReadText is like [Read] for the texts of a Compose file and of its .env, which may be empty. It reads no file or variable of this
-// computer, and refuses settings that need one. Of the options, it uses Name, Profiles, Without and Adoption.
+// computer, and refuses settings that need one. Of the options, it uses Name, Profiles, Without, Cluster and Adoption.
 func ReadText(ctx context.Context, text, env string, o Options) (*Project, error) {
 	if !Is([]byte(text)) {
 		return nil, errors.New("the text is not a Compose file, which lists its containers below `services:`")
 	}
 
 	o = Options{
-		Name: o.Name, Profiles: o.Profiles, Without: o.Without, Adoption: o.Adoption,
+		Name: o.Name, Profiles: o.Profiles, Without: o.Without, Cluster: o.Cluster, Adoption: o.Adoption,
 		Files: []string{pastedFile}, Environment: []string{"PWD=."},
 	}
 	texts := map[string]string{pastedFile: text}

@@ -81,6 +81,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
+	if len(p.emptied) > 0 {
+		p.Objects[own][emptiedField] = api.Str(strings.Join(unique(p.emptied), " "))
+	}
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c)); err != nil {
 		return nil, err
 	}

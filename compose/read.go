@@ -33,9 +33,12 @@ type Options struct {
 	// Environment holds the values for ${NAME} in the files, as "NAME=value". EnvFiles add those that are missing; by
 	// default, the .env beside the first file.
 	Environment, EnvFiles []string
-	// Beside holds the specs that are applied together with the files. Labels may give way to a Site among them.
+	// Beside holds the specs that are applied together with the files. Labels may give way to a Site among them. Their
+	// containers get the digests of the project's builds, in place.
 	Beside []api.Spec
-	// Ask returns the value of a variable that has none. If it is nil, the variable is empty.
+	// Cluster has the stored values of the variables that are not set. Optional.
+	Cluster Cluster
+	// Ask returns the value of a variable that has none, and no stored one. If it is nil, the variable is empty.
 	Ask func(name string) (string, error)
 	// Build builds an image and gives it to the cluster. It returns the reference for specs. If it is nil, images have to exist.
 	Build func(context.Context, Build) (string, error)
@@ -56,6 +59,7 @@ type Project struct {
 
 	adoption Adoption
 	unbuilt  []string // images with a build that did not run
+	emptied  []string // see emptiedField
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -123,8 +127,7 @@ func Read(ctx context.Context, o Options) (*Project, error) {
 func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, error) {
 	p := newConversion(from)
 	p.building, p.beside = o.Build != nil, o.Beside
-	p.vars = variables{project: p.Project, ask: o.Ask, home: from.Home(), given: map[string]string{}, absolute: map[string]bool{}}
-	p.vars.secrets, p.vars.fallback.secrets = map[string]string{}, map[string]string{}
+	p.vars = newVariables(p.Project, o.Ask, from.Home())
 	err := p.load(ctx, o)
 	if err == nil {
 		if err := p.adopt(ctx, o); err != nil {
@@ -184,7 +187,7 @@ func newConversion(from computer.Access) *conversion {
 	}
 }
 
-// objectsOf returns the objects that services which are not selected may have from an earlier apply.
+// objectsOf returns the objects that services which are not selected may have from an earlier apply. Their images count as unbuilt.
 func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 	copied := p.source.WithServicesDisabled()
 	for _, name := range names {
@@ -193,13 +196,14 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 		trial.separated, trial.proxies, trial.adoption = p.separated, p.proxies, p.adoption
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
+		p.unbuilt = append(p.unbuilt, trial.unbuilt...)
 		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
 	}
 	return keys
 }
 
 func (p *conversion) convert(without []string) error {
-	p.Namespace = nameOf(p.source.Name)
+	p.Namespace = Namespace(p.source.Name)
 	for _, name := range without {
 		if _, ok := p.source.AllServices()[name]; !ok {
 			return fmt.Errorf("there is no service %q%s", name, api.DidYouMean(name, p.source.ServiceNames()))
@@ -224,6 +228,7 @@ func (p *conversion) convert(without []string) error {
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)
 	}
+	p.storeUsed()
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
 	}
@@ -237,7 +242,7 @@ func (p *conversion) convert(without []string) error {
 		}
 		p.Objects[key] = fields
 	}
-	return errors.Join(p.errs...)
+	return cmp.Or(p.vars.failed, errors.Join(p.errs...))
 }
 
 func (p *conversion) key(kind, name string) api.Key {
@@ -319,6 +324,9 @@ func accept[T comparable](setting *T, values ...T) bool {
 }
 
 func unique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+
+// Namespace returns the namespace of the project with a name.
+func Namespace(project string) string { return nameOf(project) }
 
 var notInName = lazy.Regexp(`[^a-z0-9]`)
 

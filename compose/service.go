@@ -43,6 +43,7 @@ func (s *service) convert() {
 	}
 	s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
 	convertUpdate(s)
+	convertSchedule(s)
 	s.program()
 	s.environment()
 	s.isolation()
@@ -71,7 +72,8 @@ func (s *service) set(path, value string) {
 
 // isJob reports whether a service is meant to end.
 func (p *conversion) isJob(s types.ServiceConfig) bool {
-	return p.awaited(s, types.ServiceConditionCompletedSuccessfully) || s.Deploy != nil && s.Deploy.Mode == "replicated-job" ||
+	return isScheduled(s) || p.awaited(s, types.ServiceConditionCompletedSuccessfully) ||
+		(s.Deploy != nil && s.Deploy.Mode == "replicated-job") ||
 		(s.Restart == types.RestartPolicyNo && !p.isServer(s) && p.hostOf(s).Name == s.Name)
 }
 
@@ -329,6 +331,9 @@ func (s *service) dependencies() {
 		}
 		if s.workload(other) == s.workload(s.in) {
 			continue // see networkMode
+		}
+		if isScheduled(other) {
+			s.refuse("depends_on."+name, "%s runs only at the times of its %s; remove one of the two settings", name, scheduleExtension)
 		}
 		keys = append(keys, s.workload(other).String())
 		if on.Condition != types.ServiceConditionStarted {

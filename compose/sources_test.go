@@ -36,7 +36,7 @@ func mountedFrom(t *testing.T, windows bool, mounts string) (*conversion, error)
 	}
 
 	p := newConversion(computer.Local())
-	p.vars = variables{project: p.Project, absolute: map[string]bool{}}
+	p.vars = newVariables(p.Project, nil, "")
 	if err := p.load(t.Context(), Options{Files: []string{"C:/p/compose.yaml"}, Environment: []string{"PWD=" + top + "/C:/p"}}); err != nil {
 		t.Fatal(err)
 	}

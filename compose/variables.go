@@ -43,8 +43,13 @@ func referenceTo(name string) string { return "${secret/" + variablesSecret + ":
 type variables struct {
 	project *Project
 	ask     func(string) (string, error)
-	failed  error             // of ask
-	given   map[string]string // for variables without a value: an answer, or a reference to a generated value
+	stored  func() storedVariables
+	failed  error             // of ask or stored
+	given   map[string]string // for variables without a value: an answer, or a reference to a generated or stored value
+	kept    map[string]bool   // the variables without a value that get their stored one
+	used    map[string]string // the values of the other variables that the files name
+	// ofIncludes holds the variables that are set for some included file.
+	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
 	secretSet
 	// fallback holds those whose names only pod.IsSecretName knows, such as DB_PWD. They replace only text that would
@@ -54,6 +59,14 @@ type variables struct {
 	absolute map[string]bool
 	home     string // replaces ~ in them
 	expanded int    // bytes that variables have inserted
+}
+
+func newVariables(project *Project, ask func(string) (string, error), home string) variables {
+	return variables{
+		project: project, ask: ask, home: home, absolute: map[string]bool{},
+		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
+		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
+	}
 }
 
 // secretSet holds secret values by the names under which they are stored.
@@ -93,6 +106,9 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			return "", true
 		}
 
+		if ok {
+			v.used[name] = value
+		}
 		if value != "" && confidential(name) {
 			v.remember(name, value)
 		}
@@ -152,8 +168,12 @@ func (v *variables) supply(name string) string {
 			delete(v.secrets, name)
 			v.remember(name, other)
 		}
+	case v.survives(name):
+		v.given[name] = v.keep(name)
+	case v.failed != nil: // the cluster has not answered
 	case v.ask != nil:
 		v.given[name], v.failed = v.ask(name)
+		v.used[name] = v.given[name]
 		v.project.note("set %s in .env, so that you aren't asked again", name)
 	default:
 		v.given[name] = ""
@@ -206,10 +226,13 @@ func (p *conversion) passwords() api.Fields {
 	return p.object(secret.Key(p.Namespace, variablesSecret), "the variables")
 }
 
-// store adds a secret variable to the project's secret.
+// store adds a secret variable to the project's secret. One without a value keeps its stored one, or is generated.
 func (p *conversion) store(name, value string) {
 	if value != "" {
 		p.passwords()[api.Child(secret.Values, name)] = api.Str(value)
+		return
+	}
+	if p.vars.kept[name] {
 		return
 	}
 	p.passwords()[api.Child(secret.Generate, name)] = api.Int(32)
@@ -255,7 +278,7 @@ func (s *service) environment() {
 func (s *service) plain(field string, words ...string) []string {
 	text := strings.Join(words, " ")
 	if m := reference.FindStringSubmatch(text); m != nil {
-		s.refuse(field, "%s is not set, and a generated value works only in `environment`; set it in .env", m[1])
+		s.refuse(field, "%s is not set, and a generated or stored value works only in `environment`; set it in .env", m[1])
 		return nil
 	}
 	for _, secrets := range []map[string]string{s.vars.secrets, s.vars.fallback.secrets} {

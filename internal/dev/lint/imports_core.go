@@ -18,7 +18,9 @@ func userRules() []Rule {
 		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "internal/data/preflight", "kinds/volume"}},
 		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "kinds/..."}},
 		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},
-		{Of: "compose", Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"}, Own: []string{
+		{Of: "compose", Libraries: []string{
+			"github.com/compose-spec/compose-go/v2", "github.com/distribution/reference", "go.yaml.in/yaml/v4",
+		}, Own: []string{
 			"api", "api/v1", "client", "compose/internal/...", "host", "internal/spec/envfile", "internal/spec/routing",
 			"internal/spec/device", "internal/spec/textfile", "internal/spec/update", "kinds/...", "lifecycle", "sched",
 		}},

@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/cli/workloads"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/compose"
 )
 
 // composeCommand returns `peer compose`, which runs our commands for the project in this directory.
@@ -98,13 +97,11 @@ func composeUp(c *command.Parts) *cobra.Command {
 func composeDown(c *command.Parts) *cobra.Command {
 	cmd := alias(specs.DeleteCommand(c), "down")
 	cmd.Args = wholeProject
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
-		if !cmd.Flags().Changed("filename") {
-			for _, file := range compose.Find(".") {
-				err = errors.Join(err, cmd.Flags().Set("filename", file))
-			}
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().Changed("filename") {
+			return nil
 		}
-		return err
+		return specs.FindFiles(cmd, ".")
 	}
 	return cmd
 }

@@ -19,8 +19,9 @@ const deployHelp = "Build the images of a Compose file or a Dockerfile, send the
 	"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\n" +
 	"image changes.\n\n" +
 	namespaceHelp + "\n\n" +
-	"compose.override.yaml is read if it exists. Images are built for the architecture of the machine that answers, and\n" +
-	"named by digest. The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n\n" +
+	"COMPOSE_FILE names the files; without it, compose.override.yaml is read if it exists. Specs beside a Compose file get\n" +
+	"the digests of its builds. Images are built for the architecture of the machine that answers, and named by digest.\n" +
+	"The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n\n" +
 	"The command succeeds when all pods have been ready for three seconds. A Dockerfile with one port and no HEALTHCHECK is\n" +
 	"ready when that port accepts connections. A failed job runs again; scheduled and manual jobs are neither started nor\n" +
 	"awaited. After an interruption, the rollout goes on.\n\n" +
@@ -53,7 +54,9 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.Conn.Peer(), c.Conn.Author(), c.Term.RawErrs, c.Term.Say, c.Term.Applied
 			d.Snapshot, d.NoSnapshot = snapshotChoice(cmd)
 			if len(from.files) == 0 {
-				from.files = compose.Find(dir)
+				if err := FindFiles(cmd, dir); err != nil {
+					return err
+				}
 			} else if len(args) > 0 {
 				return errors.New("name a directory or files, not both")
 			}

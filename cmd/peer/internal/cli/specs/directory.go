@@ -4,11 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/takeover"
 	"starling.dev/starling/compose"
 )
+
+// FindFiles sets a command's -f and --env-file to the files of a directory's Compose project, if there is one.
+func FindFiles(cmd *cobra.Command, dir string) error {
+	flag := func(name string) pflag.SliceValue { return cmd.Flag(name).Value.(pflag.SliceValue) } // see sources.flags
+	found, err := compose.Options{Environment: os.Environ(), EnvFiles: flag("env-file").GetSlice()}.In(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(flag("filename").Replace(found.Files), flag("env-file").Replace(found.EnvFiles))
+}
 
 // ProjectHere returns the namespace of this directory's Compose project, unless -n names another.
 func ProjectHere(ctx context.Context, c *command.Parts) (string, error) {
@@ -16,7 +30,11 @@ func ProjectHere(ctx context.Context, c *command.Parts) (string, error) {
 		return given, nil
 	}
 
-	from := sources{compose: compose.Options{Files: compose.Find("."), Adoption: takeover.Recorded(c.Conn.Peer())}}
+	here, err := compose.Options{Environment: os.Environ(), Cluster: c.Conn.Peer(), Adoption: takeover.Recorded(c.Conn.Peer())}.In(".")
+	if err != nil {
+		return "", err
+	}
+	from := sources{compose: here}
 	if len(from.compose.Files) == 0 {
 		return "", errors.New("this directory has no Compose file; name the project with -n")
 	}

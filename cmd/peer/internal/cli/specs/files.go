@@ -31,6 +31,7 @@ func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []
 
 // readProject is like readEdits, and also returns the Compose project, which may be nil.
 func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, []*apiv1.Edit, *compose.Project, error) {
+	s.compose.Cluster = c.Conn.Peer()
 	if c.Term.HasTerminal() {
 		s.compose.Ask = func(name string) (string, error) {
 			fmt.Fprintf(c.Term.Errs, "Value of %s: ", name)
@@ -105,7 +106,14 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 			files = append(files, f)
 		}
 	}
-	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(ctx, c.Keys, c.Keys.NamespaceOfNames(), files) })
+	if err := from.nameProject(c.Keys.GivenNamespace()); err != nil {
+		return nil, nil, err
+	}
+	to := placement{keys: c.Keys, namespace: c.Keys.NamespaceOfNames()}
+	if from.compose.Name != "" && len(from.compose.Files) > 0 {
+		to.project, to.conn = compose.Namespace(from.compose.Name), c.Conn
+	}
+	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(ctx, to, files) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -118,11 +126,11 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 		}
 	}
 
-	if err := from.nameProject(c.Keys.GivenNamespace()); err != nil {
-		return nil, nil, err
-	}
 	showLoaderWarnings(c.Term.Errs)
 	project, err := from.project(ctx)
+	if err == nil && project != nil {
+		c.Term.Warn(to.warnings(specs, project.Namespace))
+	}
 	return specs, project, err
 }
 
@@ -174,8 +182,8 @@ func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Ca
 	return known
 }
 
-func parseFiles(ctx context.Context, keys *command.Resolver, namespace string, files []rawFile) (specs []specFile, err error) {
-	kinds := kindsFor(ctx, keys, files)
+func parseFiles(ctx context.Context, to placement, files []rawFile) (specs []specFile, err error) {
+	kinds := kindsFor(ctx, to.keys, files)
 	definedIn := map[api.Key]string{}
 	for _, f := range files {
 		parsed, err := kinds.ParseYAML(f.shown, f.data)
@@ -184,7 +192,7 @@ func parseFiles(ctx context.Context, keys *command.Resolver, namespace string, f
 		}
 
 		for _, p := range parsed {
-			if p.Key, err = place(keys, kinds, namespace, p); err != nil {
+			if p.Key, err = to.place(ctx, kinds, p); err != nil {
 				return nil, fmt.Errorf("%s: %w", f.shown, err)
 			}
 			if other, twice := definedIn[p.Key]; twice {

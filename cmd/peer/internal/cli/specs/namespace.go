@@ -1,25 +1,65 @@
 package specs
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/kinds/alert"
 )
 
-// place returns the key of a spec. One that names no namespace gets the given one.
-func place(keys *command.Resolver, kinds *api.Catalog, namespace string, spec api.Spec) (api.Key, error) {
-	if spec.OmitsNamespace() {
-		spec.Key = keys.Place(spec.Key, namespace)
-		if spec.Key.Namespace != namespace {
-			return spec.Key, fmt.Errorf("%s may be meant for the whole cluster; give it namespace: default, or namespace: %s", spec.Key, namespace)
-		}
-		moveDependencies(kinds, spec)
+// placement decides the namespace of the specs that name none.
+type placement struct {
+	keys      *command.Resolver
+	namespace string
+	// project is the namespace of --project, or "". It takes the specs whose objects conn doesn't find in the other namespace.
+	project string
+	conn    *command.Connection
+}
+
+// place returns the key of a spec.
+func (p placement) place(ctx context.Context, kinds *api.Catalog, spec api.Spec) (api.Key, error) {
+	if !spec.OmitsNamespace() {
+		return spec.Key, p.keys.CheckGiven(spec.Key)
 	}
-	return spec.Key, keys.CheckGiven(spec.Key)
+
+	spec.Key = p.keys.Place(spec.Key, p.namespace)
+	if spec.Key.Namespace != p.namespace {
+		return spec.Key, fmt.Errorf("%s may be meant for the whole cluster; give it namespace: default, or namespace: %s", spec.Key, p.namespace)
+	}
+	if p.project != "" && p.project != p.namespace {
+		_, err := p.conn.GetOne(ctx, client.KeyTo(spec.Key))
+		switch {
+		case client.Is(err, api.NotFound), client.Is(err, api.Forbidden):
+			spec.Key = p.keys.Place(spec.Key, p.project)
+		case err != nil:
+			return spec.Key, err
+		}
+	}
+	moveDependencies(kinds, spec)
+	return spec.Key, nil
+}
+
+// warnings returns a line for each spec that names no namespace, and is not in the project of the Compose files beside it.
+func (p placement) warnings(specs []specFile, project string) (list []string) {
+	for _, s := range specs {
+		isSetting := p.keys.Place(s.Key, project).Namespace != project
+		if !s.OmitsNamespace() || s.Key.Namespace == project || isSetting {
+			continue
+		}
+
+		reason, remedy := "its spec names no namespace", "--project"
+		if p.project != "" {
+			reason, remedy = "it exists there already", "-n"
+		}
+		const format = "%s is in the namespace %s and not in the project %s, since %s; add %s %[3]s, or give it namespace: %[2]s"
+		list = append(list, fmt.Sprintf(format, s.Key, s.Key.Namespace, project, reason, remedy))
+	}
+	return list
 }
 
 // notePlaced says that the default namespace has placed some specs, since the same files mean other objects without it.
@@ -73,4 +113,5 @@ func (s *sources) nameProject(given string) error {
 
 // namespaceHelp explains where the objects of files go.
 const namespaceHelp = "A spec without a namespace goes to that of -n, or else of the context or token, and so do the short names in its\n" +
-	"dependsOn and bindsTo. A Compose project keeps its own name, unless -n or --project gives another."
+	"dependsOn and bindsTo. A Compose project keeps its own name, unless -n or --project gives another. --project also takes\n" +
+	"the specs without a namespace, except those whose objects already exist in the default one."

@@ -15,7 +15,7 @@ func ParseCompose(
 	ctx context.Context, peer *client.Client, text, env string, o compose.Options, prune bool,
 ) ([]*apiv1.Edit, *compose.Project, error) {
 	showLoaderWarnings(io.Discard) // they would reach the terminal, and not the page
-	o.Adoption = takeover.Finished(peer)
+	o.Cluster, o.Adoption = peer, takeover.Finished(peer)
 	project, err := compose.ReadText(ctx, text, env, o)
 	if err != nil {
 		return nil, nil, err

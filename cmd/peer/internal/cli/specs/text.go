@@ -26,6 +26,6 @@ func Text(ctx context.Context, conn *command.Connection, key api.Key) (spec, bas
 // Specs that name no namespace get the given one.
 func Parse(ctx context.Context, keys *command.Resolver, namespace, spec string) ([]*apiv1.Edit, func(error) error, error) {
 	files := []rawFile{{"spec", []byte(spec)}}
-	specs, err := parseFiles(ctx, keys, namespace, files)
+	specs, err := parseFiles(ctx, placement{keys: keys, namespace: namespace}, files)
 	return applyEdits(specs), func(err error) error { return located(err, specs) }, err
 }

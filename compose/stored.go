@@ -1,0 +1,110 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/compose-spec/compose-go/v2/consts"
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
+)
+
+// emptiedField lists in the inventory the stored variables that were last given as NAME=. Their values stay in the secret, since the
+// specs of earlier revisions refer to them.
+const emptiedField = "spec.values.emptied"
+
+// storedVariables describes the values that earlier applies have left in the project's secret.
+type storedVariables struct {
+	names, emptied []string
+}
+
+// storedIn returns a function that reads the stored variables once, and records a failure in v. It finds none in a nil cluster, and
+// while the loader has yet to put the project's name among the outer variables.
+func (v *variables) storedIn(ctx context.Context, c Cluster, outer types.Mapping) func() storedVariables {
+	read := sync.OnceValue(func() storedVariables {
+		stored, err := readStored(ctx, c, Namespace(outer[consts.ComposeProjectName]))
+		if err != nil {
+			v.failed = fmt.Errorf("read the stored variables: %w", err)
+		}
+		return stored
+	})
+
+	return func() storedVariables {
+		if c == nil || outer[consts.ComposeProjectName] == "" {
+			return storedVariables{}
+		}
+		return read()
+	}
+}
+
+func readStored(ctx context.Context, c Cluster, namespace string) (storedVariables, error) {
+	values, err := get(ctx, c, secret.Key(namespace, variablesSecret))
+	if err != nil {
+		return storedVariables{}, err
+	}
+	list, err := get(ctx, c, config.Key(namespace, inventory))
+	if err != nil {
+		return storedVariables{}, err
+	}
+	return storedVariables{
+		names:   api.Fields(values.GetFields()).Keys(secret.Values),
+		emptied: strings.Fields(api.Fields(list.GetFields()).String(emptiedField)),
+	}, nil
+}
+
+// survives reports whether a variable that is not set gets its stored value. It doesn't if included files have values of their own
+// for it, since the stored one may be that of another file.
+func (v *variables) survives(name string) bool {
+	stored := v.stored()
+	ambiguous := v.ofIncludes[name] || slices.Contains(stored.names, name+".2")
+	return slices.Contains(stored.names, name) && !slices.Contains(stored.emptied, name) && !ambiguous
+}
+
+// keep returns a reference to the stored value of a variable.
+func (v *variables) keep(name string) string {
+	v.kept[name] = true
+	v.project.note("%s is not set, and keeps its stored value; %[1]s= empties it", name)
+	return referenceTo(name)
+}
+
+// passOn records the variables that a service passes on under their own names, and gives the missing ones their stored values.
+func (v *variables) passOn(env types.MappingWithEquals, outer types.Mapping) {
+	for name, given := range env {
+		if text, set := outer[name]; set && text == value(given) {
+			v.used[name] = text
+		} else if given == nil && v.survives(name) {
+			env[name] = new(v.keep(name))
+		}
+	}
+}
+
+// storeUsed stores the variables that have reached the secret as a part of a service's value under their own names too, where a later
+// apply looks for them. It also records the stored variables that are empty now.
+func (p *conversion) storeUsed() {
+	written := p.Objects[secret.Key(p.Namespace, variablesSecret)].Map(secret.Values)
+	stored := p.vars.stored()
+
+	for name, value := range p.vars.used {
+		_, done := written[name]
+		contains := func(whole string) bool {
+			return whole == value || strings.Contains(whole, ":"+value+"@") || (confidential(name) && strings.Contains(whole, value))
+		}
+		if value != "" && !done && (slices.Contains(stored.names, name) || slices.ContainsFunc(slices.Collect(maps.Values(written)), contains)) {
+			p.store(name, value)
+		}
+	}
+
+	for _, name := range stored.names {
+		value, set := p.vars.used[name]
+		if (set && value == "") || (!set && slices.Contains(stored.emptied, name)) {
+			p.emptied = append(p.emptied, name)
+		}
+	}
+}

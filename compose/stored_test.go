@@ -1,0 +1,86 @@
+package compose
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/secret"
+)
+
+// apply applies a project whose secret keeps its other values, as a peer does. It returns the value that service a gets for V.
+func (c cluster) apply(t *testing.T, services string, environment ...string) string {
+	t.Helper()
+	p, _ := c.plan(t, services, Options{Cluster: c, Environment: environment})
+
+	key := secret.Key("p", variablesSecret)
+	values := c[key].Clone()
+	maps.Copy(values, p.Objects[key])
+	maps.Copy(c, p.Objects)
+	c[key] = values
+
+	if generated := values.Keys(secret.Generate); len(generated) > 0 {
+		t.Errorf("the secret generates %v, want none", generated)
+	}
+	env := c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].Map(app + "env")
+	return reference.ReplaceAllStringFunc(env["V"]+env["V_TOKEN"], func(ref string) string {
+		return values.String(api.Child(secret.Values, reference.FindStringSubmatch(ref)[1]))
+	})
+}
+
+func TestAStoredVariableSurvivesAnApplyThatLacksIt(t *testing.T) {
+	for _, c := range []struct{ environment, variable string }{
+		{`{V: "${MAIL_TOKEN}"}`, "MAIL_TOKEN=a-very-long-token"},
+		{`{V: "${MAIL_TOKEN:?set it}"}`, "MAIL_TOKEN=a-very-long-token"},
+		{`{V: "https://x/$MAIL_TOKEN"}`, "MAIL_TOKEN=a-very-long-token"},
+		{`{V: "${DB_PWD}"}`, "DB_PWD=a-very-long-password"},
+		{`{V_TOKEN: "${DB_PWD}"}`, "DB_PWD=short"},
+		{`{V_TOKEN: "${STRIPE}"}`, "STRIPE=a-very-long-token"},
+		{`{V: "${URL}"}`, "URL=postgres://shop:hidden@db/shop"},
+		{`{V: "postgres://shop:${WORD}@db/shop"}`, "WORD=hidden"},
+		{`[V_TOKEN]`, "V_TOKEN=a-very-long-token"},
+	} {
+		services, in := "a: {image: a, environment: "+c.environment+"}", cluster{}
+		want := in.apply(t, services, c.variable)
+		if _, value, _ := strings.Cut(c.variable, "="); !strings.Contains(want, value) {
+			t.Errorf("%v: the first apply gives %q", c, want)
+		}
+		for range 2 {
+			if got := in.apply(t, services); got != want {
+				t.Errorf("%v: an apply without the variable gives %q, want %q", c, got, want)
+			}
+		}
+	}
+}
+
+func TestAStoredVariableFollowsItsLastValue(t *testing.T) {
+	c := cluster{}
+	for i, step := range []struct{ written, variable, want string }{
+		{"${URL}", "URL=redis://u:first@db", "redis://u:first@db"},
+		{"${URL:-none}", "", "none"},
+		{"${URL}", "", "redis://u:first@db"},
+		{"${URL}", "URL=", ""},
+		{"${URL}", "", ""},
+		{"${URL}", "", ""},
+		{"${URL}", "URL=redis://db", "redis://db"},
+		{"${URL}", "", "redis://db"},
+	} {
+		if got := c.apply(t, `a: {image: a, environment: {V: "`+step.written+`"}}`, strings.Fields(step.variable)...); got != step.want {
+			t.Errorf("step %d, %v: got %q", i, step, got)
+		}
+	}
+}
+
+func TestAStoredVariableIsNeitherAskedForNorEmptiedInACommand(t *testing.T) {
+	c := cluster{}
+	c.apply(t, `a: {image: a, environment: {V: "${A_TOKEN}"}}`, "A_TOKEN=a-very-long-token")
+
+	_, err := read(t, `a: {image: a, command: ["${A_TOKEN}"]}`, Options{Cluster: c, Ask: func(name string) (string, error) {
+		t.Errorf("it asks for %s", name)
+		return "", nil
+	}})
+	if err == nil || !strings.Contains(err.Error(), "services.a.command: A_TOKEN is not set") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
