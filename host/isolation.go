@@ -21,6 +21,8 @@ type Isolation struct {
 	// Reaper puts a first process in front of the program. Stdin, one of the Stdin constants, implies it.
 	Reaper bool   `json:",omitempty"`
 	Stdin  string `json:",omitempty"`
+	// Idle runs only that first process, which waits for SIGTERM. The program is the default for the container's commands.
+	Idle bool `json:",omitempty"`
 	// NoNetwork gives the container a network of its own, with only a loopback interface.
 	NoNetwork bool `json:",omitempty"`
 	// TmpfsOptions holds further options of the mounts in Tmpfs, such as noexec, by path.

@@ -22,6 +22,7 @@ import (
 
 // ExecSpec describes a command to run in a running container.
 type ExecSpec struct {
+	// Args may be empty only in an idle container, whose own program runs then.
 	Args []string
 	// TTY gives the command a terminal. All its output then goes to Stdout.
 	TTY bool
@@ -50,11 +51,11 @@ const outputPatience = 2 * time.Second
 // Exec runs a command in a container's namespaces and limits, and returns its exit code. It
 // kills the command when ctx ends.
 func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec) (uint32, error) {
-	if len(e.Args) == 0 {
-		return 0, fmt.Errorf("run a command in container %s: no command was given", container)
-	}
 	inside := r.in(ctx)
 	task, err := r.runningTask(inside, podID, container)
+	if err == nil && len(e.Args) == 0 {
+		e.Args, err = idleProgram(inside, task)
+	}
 	if err != nil {
 		return 0, err
 	}

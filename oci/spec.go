@@ -45,8 +45,8 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	} else if spec.SkipEntrypoint {
 		options = append(options, withoutEntrypoint(image))
 	}
-	if i := spec.Isolation; i.Reaper || i.Stdin != "" {
-		options = append(options, withReaper(filepath.Join(r.cfg.StateDir, "reaper"), i.Stdin))
+	if i := spec.Isolation; i.Reaper || i.Stdin != "" || i.Idle {
+		options = append(options, withReaper(filepath.Join(r.cfg.StateDir, "reaper"), i))
 	}
 	if spec.Isolation.DockerDefaults {
 		options = append(options, withDockerEnv)
@@ -112,18 +112,39 @@ func withoutEntrypoint(image containerd.Image) oci.SpecOpts {
 const (
 	reaperPath = "/dev/init"
 	reaperArgs = 3
+	// reaperIdle, as the last of these words, keeps the reaper from starting the program.
+	reaperIdle = "idle"
 )
 
 // withReaper makes the reaper the container's first process. It installs the program in a file of the machine.
-func withReaper(program, stdin string) oci.SpecOpts {
+func withReaper(program string, i host.Isolation) oci.SpecOpts {
+	mode := i.Stdin
+	if i.Idle {
+		mode = reaperIdle
+	}
+
 	return func(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
 		if err := reaper.Install(program); err != nil {
 			return err
 		}
 		s.Mounts = append(s.Mounts, bind(program, reaperPath, true))
-		s.Process.Args = append([]string{reaperPath, "reaper", stdin}, s.Process.Args...)
+		s.Process.Args = append([]string{reaperPath, "reaper", mode}, s.Process.Args...)
 		return nil
 	}
+}
+
+// idleProgram returns the program that an idle container has not started.
+func idleProgram(ctx context.Context, task containerd.Task) ([]string, error) {
+	spec, err := task.Spec(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the container's command: %w", err)
+	}
+
+	args := spec.Process.Args
+	if len(args) <= reaperArgs || args[0] != reaperPath || args[reaperArgs-1] != reaperIdle {
+		return nil, errors.New("no command was given")
+	}
+	return args[reaperArgs:], nil
 }
 
 // environment returns the variables that the spec sets, in a fixed order. They override

@@ -47,7 +47,7 @@ __asm__(".globl _start\n_start: mov x0, sp\nbl start");
 
 enum { EPERM = 1, ENOENT = 2, EINTR = 4, ENOEXEC = 8, EAGAIN = 11, EACCES = 13, ENOTDIR = 20 };
 enum { AT_FDCWD = -100, O_RDWR = 02, O_NOCTTY = 0400, O_CLOEXEC = 02000000 };
-enum { SIG_SETMASK = 2, SIGCHLD = 17, WNOHANG = 1 };
+enum { SIG_SETMASK = 2, SIGTERM = 15, SIGCHLD = 17, WNOHANG = 1 };
 enum { SIG_IGN = 1, SIGHUP = 1, SIGINT = 2, SIGPIPE = 13 };
 enum { AF_UNIX = 1, SOCK_STREAM = 1, SOL_SOCKET = 1, SCM_RIGHTS = 1 };
 enum { POLLIN = 1, POLLOUT = 4, PIPE_BUF = 4096, PATH_MAX = 4096 };

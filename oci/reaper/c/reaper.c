@@ -1,4 +1,5 @@
 // The first process of a container: `/dev/init reaper STDIN PROGRAM [ARG...]`. See ../doc.go.
+// With the word idle for STDIN, it starts no program.
 
 #include "linux.h"
 
@@ -217,10 +218,31 @@ static void drain(struct output *o)
 	}
 }
 
+// receive_signals blocks all signals, and returns a descriptor that delivers them.
+static int receive_signals(void)
+{
+	unsigned long all = ~0ul;
+	CALL(rt_sigprocmask, SIG_SETMASK, &all, 0, sizeof all);
+	return must(CALL(signalfd4, -1, &all, sizeof all, O_CLOEXEC), "receive signals");
+}
+
+// idle collects orphans until a signal asks the container to stop.
+static _Noreturn void idle(int signals)
+{
+	for (;;) {
+		struct signalfd_siginfo signal;
+		if (CALL(read, signals, &signal, sizeof signal) > 0 && signal.number == SIGTERM)
+			CALL(exit_group, 0);
+		reap(0);
+	}
+}
+
 // start gets the stack that the kernel has made: the number of arguments, these, 0, and the environment.
 __attribute__((used)) static _Noreturn void start(long *stack)
 {
 	char **args = (char **)stack + 1, **env = args + stack[0] + 1;
+	if (stack[0] >= FIRST_PROGRAM_ARG && after(args[FIRST_PROGRAM_ARG - 1], "idle"))
+		idle(receive_signals());
 	if (stack[0] <= FIRST_PROGRAM_ARG)
 		fail("the container has no command", "", "", 0);
 	const char *stdin = args[FIRST_PROGRAM_ARG - 1];
@@ -235,12 +257,10 @@ __attribute__((used)) static _Noreturn void start(long *stack)
 	else if (after(stdin, "terminal"))
 		output.terminal = open_terminal(&input[0]);
 
-	unsigned long all = ~0ul, none = 0;
-	CALL(rt_sigprocmask, SIG_SETMASK, &all, 0, sizeof all);
-	int signals = must(CALL(signalfd4, -1, &all, sizeof all, O_CLOEXEC), "receive signals");
-
+	int signals = receive_signals();
 	long program = must(CALL(clone, SIGCHLD), "fork");
 	if (program == 0) {
+		unsigned long none = 0;
 		CALL(rt_sigprocmask, SIG_SETMASK, &none, 0, sizeof none);
 		if (input[0] >= 0)
 			CALL(dup3, input[0], 0);
