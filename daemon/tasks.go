@@ -144,6 +144,7 @@ func (d *Daemon) apiTasks() []Task {
 		named("checks", d.api.RunChecks),
 		named("advice", d.advisor.Run),
 		named("updates", func(ctx context.Context) error { return d.updater.Run(ctx, d.core.Turned) }),
+		named("one-off commands", func(ctx context.Context) error { return server.SweepOneOffs(ctx, d.api) }),
 		named("metrics", d.metrics.Run),
 		named("upgrade", d.runUpgrader),
 	}

@@ -23,6 +23,7 @@ func hasLines(t *testing.T, table string, patterns ...string) {
 func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 	c := alice.c
 	bob.works(t, "", "exec pod/shop/web -- /bin/hello --get http://[::1]:8080/?password=hunter2")
+	bob.works(t, "", "run --like pod/shop/web -e A=hunter2 -- /bin/hello --exit-after 0s")
 	c.must(t, 3, "secret", "reveal", "hidden", "password")
 	c.must(t, 3, "invite")
 
@@ -37,6 +38,7 @@ func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 			when+"user:bob"+remote+"change pod/shop/web revision 1",
 			when+"user:root@m1 - - change pod/shop/web revision 2",
 			when+"user:bob"+remote+"exec pod/shop/web /bin/hello in container app",
+			when+"user:bob"+remote+`run pod/shop/web /bin/hello in container app of pod/shop/web-run-\S+`,
 			when+"user:bob"+remote+"cp pod/shop/web reads app:/etc/hosts",
 			when+"user:bob"+remote+"forward pod/shop/web port 8080",
 			when+"user:bob"+remote+"reveal secret/shop/db password",

@@ -25,7 +25,7 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 		return err
 	}
 	start := first.GetStart()
-	if start == nil || len(start.GetArgs()) == 0 {
+	if start == nil || (len(start.GetArgs()) == 0 && !s.forMachines) { // a one-off command may have none
 		return wire.Error(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
 	}
 	p, err := s.enter(ctx, wire.KeyOf(start.GetKey()), start.GetContainer())
@@ -36,16 +36,18 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	if err := s.trail.Before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
 		return wire.Error(err)
 	}
-	if p.Other != nil {
-		other, err := p.Other.Exec(ctx)
-		return relay(stream, other, err, first)
-	}
-	return s.execHere(ctx, p, start, stream)
+	return s.execAt(ctx, p, start, stream)
 }
 
-func (s *Server) execHere(
+// execAt runs a command on this machine, or passes it on to that of the pod.
+func (s *Server) execAt(
 	ctx context.Context, p sources.Place, start *apiv1.ExecStart, stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput],
 ) error {
+	if p.Other != nil {
+		other, err := p.Other.Exec(ctx)
+		return relay(stream, other, err, &apiv1.ExecInput{Start: start})
+	}
+
 	stdin, feed := io.Pipe()
 	resize := make(chan oci.TerminalSize, 1) // the latest size; an older one is dropped
 	if size := start.GetSize(); size != nil {

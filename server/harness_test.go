@@ -121,7 +121,9 @@ func (m *machine) as(who identity.User) user {
 	}
 	mux := http.NewServeMux()
 	mux.Handle(apiv1connect.NewStarlingHandler(m.server, connect.WithInterceptors(gate)))
-	host := httptest.NewServer(mux)
+	host := httptest.NewUnstartedServer(mux)
+	host.EnableHTTP2 = true // for streams in both directions
+	host.StartTLS()
 	m.t.Cleanup(host.Close)
 	return user{apiv1connect.NewStarlingClient(host.Client(), host.URL), m}
 }

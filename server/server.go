@@ -32,6 +32,7 @@ import (
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server/internal/cache"
+	"starling.dev/starling/server/internal/oneoff"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes"
 )
@@ -119,7 +120,7 @@ type Config struct {
 	Sites metrics.Sites
 }
 
-// Server implements the service. Its only state is a cache of answers, and the machines' findings.
+// Server implements the service. Its only state is a cache of answers, the machines' findings, and its one-off commands.
 type Server struct {
 	apiv1connect.UnimplementedStarlingHandler
 	parts
@@ -130,6 +131,7 @@ type Server struct {
 	authors    access.Authors
 	privileges *access.Privileges
 	trail      *trail.Trail
+	oneOffs    *oneoff.Pods
 	// weakPoints is the answer that each `peer status` asks for.
 	weakPoints *cache.Slow[*apiv1.PlanLossResponse]
 	// forMachines says that the callers are other machines, of either rank, not people.
@@ -145,6 +147,7 @@ func New(cfg Config) (*Server, error) {
 	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now)}
 	s.authors, s.privileges = access.Authors{Trust: cfg.Trust, Self: s.self}, &access.Privileges{}
 	s.trail = trail.New(s.authors, cfg.Driver.Write, cfg.Logger)
+	s.oneOffs = &oneoff.Pods{Read: s.read, Write: cfg.Driver.Write, Privileges: s.privileges, Log: cfg.Logger}
 	s.board = s.newBoard()
 	return s.assemble(), nil
 }

@@ -4813,9 +4813,12 @@ type ExecStart struct {
 	Tty       bool                   `protobuf:"varint,4,opt,name=tty,proto3" json:"tty,omitempty"`
 	Size      *TerminalSize          `protobuf:"bytes,5,opt,name=size,proto3" json:"size,omitempty"`
 	// The peers of version 0.1.0 ignore the following.
-	User          string   `protobuf:"bytes,6,opt,name=user,proto3" json:"user,omitempty"`       // USER or USER:GROUP; by default, the container's
-	Workdir       string   `protobuf:"bytes,7,opt,name=workdir,proto3" json:"workdir,omitempty"` // by default, the container's
-	Env           []string `protobuf:"bytes,8,rep,name=env,proto3" json:"env,omitempty"`         // further variables, as NAME=value
+	User    string   `protobuf:"bytes,6,opt,name=user,proto3" json:"user,omitempty"`       // USER or USER:GROUP; by default, the container's
+	Workdir string   `protobuf:"bytes,7,opt,name=workdir,proto3" json:"workdir,omitempty"` // by default, the container's
+	Env     []string `protobuf:"bytes,8,rep,name=env,proto3" json:"env,omitempty"`         // further variables, as NAME=value
+	// Only RunOneOff reads the following.
+	Volumes       bool   `protobuf:"varint,9,opt,name=volumes,proto3" json:"volumes,omitempty"` // mount the app's volumes
+	Author        string `protobuf:"bytes,10,opt,name=author,proto3" json:"author,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4904,6 +4907,20 @@ func (x *ExecStart) GetEnv() []string {
 		return x.Env
 	}
 	return nil
+}
+
+func (x *ExecStart) GetVolumes() bool {
+	if x != nil {
+		return x.Volumes
+	}
+	return false
+}
+
+func (x *ExecStart) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
 }
 
 type CopyStart struct {
@@ -5079,11 +5096,14 @@ func (x *TerminalSize) GetHeight() uint32 {
 }
 
 type ExecOutput struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stdout        []byte                 `protobuf:"bytes,1,opt,name=stdout,proto3" json:"stdout,omitempty"`
-	Stderr        []byte                 `protobuf:"bytes,2,opt,name=stderr,proto3" json:"stderr,omitempty"`
-	Exited        bool                   `protobuf:"varint,3,opt,name=exited,proto3" json:"exited,omitempty"`
-	ExitCode      uint32                 `protobuf:"varint,4,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Stdout   []byte                 `protobuf:"bytes,1,opt,name=stdout,proto3" json:"stdout,omitempty"`
+	Stderr   []byte                 `protobuf:"bytes,2,opt,name=stderr,proto3" json:"stderr,omitempty"`
+	Exited   bool                   `protobuf:"varint,3,opt,name=exited,proto3" json:"exited,omitempty"`
+	ExitCode uint32                 `protobuf:"varint,4,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"`
+	// Only the first answer of RunOneOff has the following.
+	Pod           *Key     `protobuf:"bytes,5,opt,name=pod,proto3" json:"pod,omitempty"`
+	Unmounted     []string `protobuf:"bytes,6,rep,name=unmounted,proto3" json:"unmounted,omitempty"` // the paths at which the app has data, and the pod has none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5144,6 +5164,20 @@ func (x *ExecOutput) GetExitCode() uint32 {
 		return x.ExitCode
 	}
 	return 0
+}
+
+func (x *ExecOutput) GetPod() *Key {
+	if x != nil {
+		return x.Pod
+	}
+	return nil
+}
+
+func (x *ExecOutput) GetUnmounted() []string {
+	if x != nil {
+		return x.Unmounted
+	}
+	return nil
 }
 
 type ForwardData struct {
@@ -10967,7 +11001,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x05stdin\x18\x02 \x01(\fR\x05stdin\x12\x1f\n" +
 	"\vclose_stdin\x18\x03 \x01(\bR\n" +
 	"closeStdin\x121\n" +
-	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\"\xe2\x01\n" +
+	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\"\x94\x02\n" +
 	"\tExecStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +
@@ -10976,7 +11010,10 @@ const file_starling_proto_rawDesc = "" +
 	"\x04size\x18\x05 \x01(\v2\x19.starling.v1.TerminalSizeR\x04size\x12\x12\n" +
 	"\x04user\x18\x06 \x01(\tR\x04user\x12\x18\n" +
 	"\aworkdir\x18\a \x01(\tR\aworkdir\x12\x10\n" +
-	"\x03env\x18\b \x03(\tR\x03env\"w\n" +
+	"\x03env\x18\b \x03(\tR\x03env\x12\x18\n" +
+	"\avolumes\x18\t \x01(\bR\avolumes\x12\x16\n" +
+	"\x06author\x18\n" +
+	" \x01(\tR\x06author\"w\n" +
 	"\tCopyStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +
@@ -10987,13 +11024,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x04data\x18\x02 \x01(\fR\x04data\"<\n" +
 	"\fTerminalSize\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\rR\x05width\x12\x16\n" +
-	"\x06height\x18\x02 \x01(\rR\x06height\"q\n" +
+	"\x06height\x18\x02 \x01(\rR\x06height\"\xb3\x01\n" +
 	"\n" +
 	"ExecOutput\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\fR\x06stdout\x12\x16\n" +
 	"\x06stderr\x18\x02 \x01(\fR\x06stderr\x12\x16\n" +
 	"\x06exited\x18\x03 \x01(\bR\x06exited\x12\x1b\n" +
-	"\texit_code\x18\x04 \x01(\rR\bexitCode\"o\n" +
+	"\texit_code\x18\x04 \x01(\rR\bexitCode\x12\"\n" +
+	"\x03pod\x18\x05 \x01(\v2\x10.starling.v1.KeyR\x03pod\x12\x1c\n" +
+	"\tunmounted\x18\x06 \x03(\tR\tunmounted\"o\n" +
 	"\vForwardData\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x12\n" +
@@ -11459,7 +11498,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xf8\x1e\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xba\x1f\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -11474,7 +11513,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x05Watch\x12\x19.starling.v1.WatchRequest\x1a\x18.starling.v1.ObjectState0\x01\x12I\n" +
 	"\bOverview\x12\x1c.starling.v1.OverviewRequest\x1a\x1d.starling.v1.OverviewResponse0\x01\x128\n" +
 	"\x04Logs\x12\x18.starling.v1.LogsRequest\x1a\x14.starling.v1.LogLine0\x01\x12;\n" +
-	"\x04Exec\x12\x16.starling.v1.ExecInput\x1a\x17.starling.v1.ExecOutput(\x010\x01\x128\n" +
+	"\x04Exec\x12\x16.starling.v1.ExecInput\x1a\x17.starling.v1.ExecOutput(\x010\x01\x12@\n" +
+	"\tRunOneOff\x12\x16.starling.v1.ExecInput\x1a\x17.starling.v1.ExecOutput(\x010\x01\x128\n" +
 	"\x04Copy\x12\x15.starling.v1.CopyData\x1a\x15.starling.v1.CopyData(\x010\x01\x12A\n" +
 	"\aForward\x12\x18.starling.v1.ForwardData\x1a\x18.starling.v1.ForwardData(\x010\x01\x12G\n" +
 	"\bMachines\x12\x1c.starling.v1.MachinesRequest\x1a\x1d.starling.v1.MachinesResponse\x12A\n" +
@@ -11781,193 +11821,196 @@ var file_starling_proto_depIdxs = []int32{
 	61,  // 80: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
 	1,   // 81: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	59,  // 82: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 83: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	149, // 84: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	65,  // 85: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 86: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 87: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 88: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 89: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	80,  // 90: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 91: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 92: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	83,  // 93: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 94: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	123, // 95: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	84,  // 96: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 97: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	88,  // 98: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	150, // 99: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 100: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 101: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 102: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 103: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	151, // 104: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	89,  // 105: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	92,  // 106: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	83,  // 107: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	56,  // 108: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	88,  // 109: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 110: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 111: starling.v1.Finding.object:type_name -> starling.v1.Key
-	152, // 112: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	96,  // 113: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	1,   // 114: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	94,  // 115: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	94,  // 116: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 117: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	153, // 118: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 119: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	101, // 120: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 121: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	154, // 122: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	155, // 123: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	156, // 124: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	104, // 125: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	157, // 126: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 127: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 128: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	158, // 129: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 130: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 131: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 132: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 133: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	123, // 134: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 135: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 136: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 137: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 138: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	1,   // 139: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 140: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	129, // 141: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	130, // 142: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	130, // 143: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	134, // 144: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 145: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	130, // 146: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	134, // 147: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 148: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 149: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	113, // 150: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 151: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 152: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 153: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	20,  // 154: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	21,  // 155: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 156: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	29,  // 157: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	33,  // 158: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	43,  // 159: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	46,  // 160: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	48,  // 161: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	49,  // 162: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	55,  // 163: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	57,  // 164: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	60,  // 165: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	63,  // 166: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	64,  // 167: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	67,  // 168: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	69,  // 169: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	71,  // 170: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	73,  // 171: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	131, // 172: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	132, // 173: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	135, // 174: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	137, // 175: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	75,  // 176: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	79,  // 177: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	76,  // 178: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	78,  // 179: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	82,  // 180: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	86,  // 181: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	90,  // 182: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	37,  // 183: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	40,  // 184: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	93,  // 185: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	95,  // 186: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	139, // 187: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	141, // 188: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	12,  // 189: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	108, // 190: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	106, // 191: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	100, // 192: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	103, // 193: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	75,  // 194: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	110, // 195: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	111, // 196: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	114, // 197: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	115, // 198: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	117, // 199: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	119, // 200: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	121, // 201: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	75,  // 202: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	75,  // 203: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	127, // 204: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 205: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 206: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 207: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 208: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 209: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 210: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 211: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 212: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 213: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 214: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 215: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 216: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 217: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 218: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 219: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 220: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 221: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	60,  // 222: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 223: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 224: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 225: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 226: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 227: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 228: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 229: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 230: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 231: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 232: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 233: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 234: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 235: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 236: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 237: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 238: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 239: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 240: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 241: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 242: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 243: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	140, // 244: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	142, // 245: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	15,  // 246: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 247: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 248: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 249: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 250: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 251: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 252: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 253: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 254: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 255: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 256: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 257: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 258: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 259: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	75,  // 260: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	128, // 261: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 262: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 263: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 264: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	208, // [208:265] is the sub-list for method output_type
-	151, // [151:208] is the sub-list for method input_type
-	151, // [151:151] is the sub-list for extension type_name
-	151, // [151:151] is the sub-list for extension extendee
-	0,   // [0:151] is the sub-list for field type_name
+	1,   // 83: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	1,   // 84: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	149, // 85: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	65,  // 86: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 87: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 88: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 89: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 90: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	80,  // 91: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 92: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 93: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	83,  // 94: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 95: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	123, // 96: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	84,  // 97: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 98: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	88,  // 99: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	150, // 100: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 101: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 102: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 103: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 104: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	151, // 105: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	89,  // 106: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	92,  // 107: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	83,  // 108: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	56,  // 109: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	88,  // 110: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 111: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 112: starling.v1.Finding.object:type_name -> starling.v1.Key
+	152, // 113: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	96,  // 114: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	1,   // 115: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	94,  // 116: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	94,  // 117: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 118: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	153, // 119: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 120: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	101, // 121: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 122: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	154, // 123: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	155, // 124: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	156, // 125: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	104, // 126: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	157, // 127: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 128: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 129: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	158, // 130: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 131: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 132: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 133: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 134: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	123, // 135: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 136: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 137: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 138: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 139: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	1,   // 140: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 141: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	129, // 142: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	130, // 143: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	130, // 144: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	134, // 145: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 146: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	130, // 147: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	134, // 148: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 149: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 150: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	113, // 151: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 152: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 153: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 154: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	20,  // 155: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	21,  // 156: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 157: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	29,  // 158: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	33,  // 159: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	43,  // 160: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	46,  // 161: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	48,  // 162: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	49,  // 163: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	55,  // 164: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	57,  // 165: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	57,  // 166: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	60,  // 167: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	63,  // 168: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	64,  // 169: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	67,  // 170: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	69,  // 171: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	71,  // 172: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	73,  // 173: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	131, // 174: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	132, // 175: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	135, // 176: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	137, // 177: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	75,  // 178: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	79,  // 179: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	76,  // 180: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	78,  // 181: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	82,  // 182: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	86,  // 183: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	90,  // 184: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	37,  // 185: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	40,  // 186: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	93,  // 187: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	95,  // 188: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	139, // 189: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	141, // 190: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	12,  // 191: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	108, // 192: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	106, // 193: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	100, // 194: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	103, // 195: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	75,  // 196: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	110, // 197: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	111, // 198: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	114, // 199: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	115, // 200: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	117, // 201: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	119, // 202: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	121, // 203: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	75,  // 204: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	75,  // 205: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	127, // 206: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 207: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 208: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 209: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 210: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 211: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 212: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 213: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 214: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 215: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 216: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 217: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 218: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 219: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 220: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 221: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 222: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 223: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	62,  // 224: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	60,  // 225: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 226: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 227: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 228: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 229: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 230: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 231: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 232: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 233: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 234: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 235: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 236: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 237: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 238: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 239: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 240: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 241: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 242: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 243: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 244: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 245: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 246: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	140, // 247: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	142, // 248: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	15,  // 249: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 250: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 251: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 252: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 253: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 254: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 255: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 256: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 257: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 258: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 259: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 260: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 261: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 262: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	75,  // 263: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	128, // 264: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 265: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 266: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 267: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	210, // [210:268] is the sub-list for method output_type
+	152, // [152:210] is the sub-list for method input_type
+	152, // [152:152] is the sub-list for extension type_name
+	152, // [152:152] is the sub-list for extension extendee
+	0,   // [0:152] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }

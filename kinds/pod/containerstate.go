@@ -42,7 +42,7 @@ var containerSpecReads = []string{
 	"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin",
 	"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
 	"spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts", FieldMachineNames, FieldAccess,
-	"spec.restart", fieldMaxRestarts, "spec.stop", "spec.runtime", "spec.onLoss", "spec.parent.id", FieldTicket,
+	"spec.restart", fieldMaxRestarts, "spec.stop", "spec.runtime", "spec.onLoss", "spec.parent.id", FieldTicket, FieldOneOff,
 }
 
 // containerOutputs are the outputs of the step container.

@@ -19,7 +19,7 @@ import (
 
 // dataReads are the fields that the steps values and data read.
 type dataReads struct {
-	// Spec has only the containers' env, mounts and onChange.
+	// Spec has only the containers' env, mounts and onChange, and oneOff.
 	Spec    fields.PodSpec
 	Machine string `path:"status.machine"`
 	pinnedValues
@@ -40,7 +40,7 @@ type dataVersions struct {
 
 // data writes the values of configs and secrets to the machine's memory, where containers get them.
 func data() lifecycle.Loop {
-	reads := codec.Paths[dataReads]("spec.containers.*.env", "spec.containers.*.mounts", "spec.containers.*.onChange")
+	reads := codec.Paths[dataReads]("spec.containers.*.env", "spec.containers.*.mounts", "spec.containers.*.onChange", FieldOneOff)
 	return lifecycle.Loop{
 		Name: LoopData,
 		Steps: []lifecycle.Step{{
@@ -131,6 +131,10 @@ func referringEnv(c containerView) map[string]string {
 
 func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r, last := codec.Decode[dataReads](in.Fields), codec.Decode[dataOutputs](in.Previous)
+	if r.Spec.HasOneOff() && len(last.Versions) > 0 { // other values would restart the container, and so end its command
+		return in.Previous, nil
+	}
+
 	out := provided(r)
 	if !h.Has(stephost.Data) {
 		return codec.Encode(out), nil

@@ -19,7 +19,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p := service.Pod{
 		Key: o.Key, ID: o.ID, Machine: status.Machine(), Labels: maps.Collect(spec.Labels().All()),
 		Ports: servedPorts(o.Fields, api.Fields(status)), IPv4: network.IPv4(), Parent: parent.Object(),
-		Serving: Serving(o, g), IPv4Names: network.IPv4Names(), Nameservers: network.Nameservers(),
+		Serving: Serving(o, g), IPv4Names: network.IPv4Names(), Nameservers: network.Nameservers(), OneOff: spec.HasOneOff(),
 	}
 	p.Address, _ = netip.ParseAddr(status.Address())
 	p.Alias, p.Running = alias.Of(o), running(o, g)

@@ -184,7 +184,7 @@ func isolation(spec fields.PodSpec, container string) host.Isolation {
 		Add: security.Add(), Drop: security.Drop(), Privileged: security.Privileged(), AnySyscall: security.AnySyscall(),
 		Setuid: security.Setuid(), ReadOnly: security.Readonly(), NoNetwork: security.NoNetwork(),
 		HostNetwork: shares(f, "network"), HostPID: shares(f, "pid"), Groups: c.Groups(),
-		Reaper: c.Reaper(), Stdin: c.Stdin(), DockerDefaults: hasDockerDefaults(c),
+		Reaper: c.Reaper(), Stdin: c.Stdin(), Idle: spec.HasOneOff(), DockerDefaults: hasDockerDefaults(c),
 		Devices: devicesOf(f, container), CDI: c.CDI(),
 	}
 	for name, value := range spec.Sysctls().All() {

@@ -81,7 +81,7 @@ func Provides(p, object *lifecycle.Object) bool {
 	if object.Key.Kind != "Service" {
 		return object.Key == p.Key || object.Key.String() == Owner(p)
 	}
-	return object.Key.Namespace == p.Key.Namespace &&
+	return object.Key.Namespace == p.Key.Namespace && !IsOneOff(p.Fields) &&
 		service.Match(object.Fields.Map("spec.select"), maps.Collect(fields.PodSpec(p.Fields).Labels().All()))
 }
 

@@ -17,7 +17,9 @@ import (
 var table = pod.Kind().Table
 
 func inherited(path string, except []string) bool {
-	return api.Below(path, "spec") && !slices.ContainsFunc(append(except, api.ParentPath), func(e string) bool { return path == e || api.Below(path, e) })
+	return api.Below(path, "spec") && !slices.ContainsFunc(append(except, api.ParentPath, pod.FieldOneOff), func(e string) bool {
+		return path == e || api.Below(path, e)
+	})
 }
 
 // Fields returns the fields of a pod's spec, except those at or below some paths. Their defaults are filled in for the pods,

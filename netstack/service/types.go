@@ -21,6 +21,8 @@ type Pod struct {
 	Ports   map[string]uint16 // of all containers, by name
 	IPv4    string            // its IPv4 mode
 	Parent  string            // the object that it is a child of, or ""
+	// OneOff reports whether it runs a one-off command. No service selects it then, whatever its labels.
+	OneOff bool
 	// IPv4Names reports whether the pod gets IPv4 aliases for services.
 	IPv4Names bool
 	// Nameservers holds the addresses that replace the machine's resolvers.
@@ -109,7 +111,8 @@ type Spec struct {
 
 // Selects reports whether the service selects a pod, ready or not.
 func (s Spec) Selects(p Pod) bool {
-	return !s.Proxy.IsValid() && p.Namespace == s.Namespace && (s.Parent == "" || p.Parent == s.Parent) && Match(s.Select, p.Labels)
+	return !s.Proxy.IsValid() && !p.OneOff && p.Namespace == s.Namespace &&
+		(s.Parent == "" || p.Parent == s.Parent) && Match(s.Select, p.Labels)
 }
 
 // Match reports whether labels have all the wanted values. An empty want matches everything.

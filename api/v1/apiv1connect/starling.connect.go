@@ -66,6 +66,8 @@ const (
 	StarlingLogsProcedure = "/starling.v1.Starling/Logs"
 	// StarlingExecProcedure is the fully-qualified name of the Starling's Exec RPC.
 	StarlingExecProcedure = "/starling.v1.Starling/Exec"
+	// StarlingRunOneOffProcedure is the fully-qualified name of the Starling's RunOneOff RPC.
+	StarlingRunOneOffProcedure = "/starling.v1.Starling/RunOneOff"
 	// StarlingCopyProcedure is the fully-qualified name of the Starling's Copy RPC.
 	StarlingCopyProcedure = "/starling.v1.Starling/Copy"
 	// StarlingForwardProcedure is the fully-qualified name of the Starling's Forward RPC.
@@ -180,6 +182,9 @@ type StarlingClient interface {
 	Overview(context.Context, *v1.OverviewRequest) (*connect.ServerStreamForClient[v1.OverviewResponse], error)
 	Logs(context.Context, *v1.LogsRequest) (*connect.ServerStreamForClient[v1.LogLine], error)
 	Exec(context.Context) (*connect.BidiStreamForClientSimple[v1.ExecInput, v1.ExecOutput], error)
+	// RunOneOff is like Exec, in a new pod that is like those of the app in ExecStart.key. Without args, the container's own program
+	// runs. The first answer names the pod. The stream ends when that is deleted, with an error if the cluster has ended the command.
+	RunOneOff(context.Context) (*connect.BidiStreamForClientSimple[v1.ExecInput, v1.ExecOutput], error)
 	// Copy carries files into or out of a running container, as a tar archive.
 	Copy(context.Context) (*connect.BidiStreamForClientSimple[v1.CopyData, v1.CopyData], error)
 	// Forward carries one TCP connection to a port of a pod.
@@ -361,6 +366,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			httpClient,
 			baseURL+StarlingExecProcedure,
 			connect.WithSchema(starlingMethods.ByName("Exec")),
+			connect.WithClientOptions(opts...),
+		),
+		runOneOff: connect.NewClient[v1.ExecInput, v1.ExecOutput](
+			httpClient,
+			baseURL+StarlingRunOneOffProcedure,
+			connect.WithSchema(starlingMethods.ByName("RunOneOff")),
 			connect.WithClientOptions(opts...),
 		),
 		copy: connect.NewClient[v1.CopyData, v1.CopyData](
@@ -640,6 +651,7 @@ type starlingClient struct {
 	overview         *connect.Client[v1.OverviewRequest, v1.OverviewResponse]
 	logs             *connect.Client[v1.LogsRequest, v1.LogLine]
 	exec             *connect.Client[v1.ExecInput, v1.ExecOutput]
+	runOneOff        *connect.Client[v1.ExecInput, v1.ExecOutput]
 	copy             *connect.Client[v1.CopyData, v1.CopyData]
 	forward          *connect.Client[v1.ForwardData, v1.ForwardData]
 	machines         *connect.Client[v1.MachinesRequest, v1.MachinesResponse]
@@ -789,6 +801,11 @@ func (c *starlingClient) Logs(ctx context.Context, req *v1.LogsRequest) (*connec
 // Exec calls starling.v1.Starling.Exec.
 func (c *starlingClient) Exec(ctx context.Context) (*connect.BidiStreamForClientSimple[v1.ExecInput, v1.ExecOutput], error) {
 	return c.exec.CallBidiStreamSimple(ctx)
+}
+
+// RunOneOff calls starling.v1.Starling.RunOneOff.
+func (c *starlingClient) RunOneOff(ctx context.Context) (*connect.BidiStreamForClientSimple[v1.ExecInput, v1.ExecOutput], error) {
+	return c.runOneOff.CallBidiStreamSimple(ctx)
 }
 
 // Copy calls starling.v1.Starling.Copy.
@@ -1164,6 +1181,9 @@ type StarlingHandler interface {
 	Overview(context.Context, *v1.OverviewRequest, *connect.ServerStream[v1.OverviewResponse]) error
 	Logs(context.Context, *v1.LogsRequest, *connect.ServerStream[v1.LogLine]) error
 	Exec(context.Context, *connect.BidiStream[v1.ExecInput, v1.ExecOutput]) error
+	// RunOneOff is like Exec, in a new pod that is like those of the app in ExecStart.key. Without args, the container's own program
+	// runs. The first answer names the pod. The stream ends when that is deleted, with an error if the cluster has ended the command.
+	RunOneOff(context.Context, *connect.BidiStream[v1.ExecInput, v1.ExecOutput]) error
 	// Copy carries files into or out of a running container, as a tar archive.
 	Copy(context.Context, *connect.BidiStream[v1.CopyData, v1.CopyData]) error
 	// Forward carries one TCP connection to a port of a pod.
@@ -1341,6 +1361,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		StarlingExecProcedure,
 		svc.Exec,
 		connect.WithSchema(starlingMethods.ByName("Exec")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingRunOneOffHandler := connect.NewBidiStreamHandler(
+		StarlingRunOneOffProcedure,
+		svc.RunOneOff,
+		connect.WithSchema(starlingMethods.ByName("RunOneOff")),
 		connect.WithHandlerOptions(opts...),
 	)
 	starlingCopyHandler := connect.NewBidiStreamHandler(
@@ -1631,6 +1657,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingLogsHandler.ServeHTTP(w, r)
 		case StarlingExecProcedure:
 			starlingExecHandler.ServeHTTP(w, r)
+		case StarlingRunOneOffProcedure:
+			starlingRunOneOffHandler.ServeHTTP(w, r)
 		case StarlingCopyProcedure:
 			starlingCopyHandler.ServeHTTP(w, r)
 		case StarlingForwardProcedure:
@@ -1780,6 +1808,10 @@ func (UnimplementedStarlingHandler) Logs(context.Context, *v1.LogsRequest, *conn
 
 func (UnimplementedStarlingHandler) Exec(context.Context, *connect.BidiStream[v1.ExecInput, v1.ExecOutput]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Exec is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) RunOneOff(context.Context, *connect.BidiStream[v1.ExecInput, v1.ExecOutput]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.RunOneOff is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Copy(context.Context, *connect.BidiStream[v1.CopyData, v1.CopyData]) error {

@@ -133,6 +133,9 @@ func (t *Trail) add(ctx context.Context, claimed string, r audit.Record) error {
 // ProgramOf returns the program in the first argument of a command. The rest may hold passwords, and so may that argument, if a
 // whole command line was quoted by mistake.
 func ProgramOf(args []string) string {
+	if len(args) == 0 {
+		return "its own program"
+	}
 	if end := strings.IndexAny(args[0], " \t\n="); end >= 0 {
 		return args[0][:end] + "..."
 	}

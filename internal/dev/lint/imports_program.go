@@ -107,6 +107,10 @@ func serverRules() []Rule {
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
 			"internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "peer",
 		}},
+		{Of: "server/internal/oneoff", Own: []string{
+			"api", "internal/auth/access", "internal/diagnose/inspect", "internal/logs", "internal/machine/sources", "internal/spec/wire",
+			"kinds/job", "kinds/pod", "kinds/podset", "lifecycle", "peer",
+		}},
 		{Of: "server/internal/untrusted", Libraries: wire, Own: []string{"api/v1", "internal/spec/wire", "internal/telemetry/gather"}},
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "server/internal/present", Own: []string{

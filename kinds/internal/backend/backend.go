@@ -34,7 +34,7 @@ func Of(s *lifecycle.Scene, spec service.Spec) Pods {
 	key, byLabels, labels := spec.Key, spec.Parent == "", spec.Select // so that the whole spec is not moved to the heap
 	return slices.Clone(s.Memo(memoKey(key), func() any {
 		if byLabels {
-			return Labelled(s, key.Namespace, labels)
+			return slices.DeleteFunc(Labelled(s, key.Namespace, labels), func(o *lifecycle.Object) bool { return pod.IsOneOff(o.Fields) })
 		}
 		return childrenOf(s, key)
 	}).(Pods))

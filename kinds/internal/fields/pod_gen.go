@@ -64,6 +64,8 @@ func (v PodSpec) Access() string       { return api.Fields(v).String("spec.acces
 func (v PodSpec) HasAccess() bool      { return api.Fields(v).Has("spec.access") }
 func (v PodSpec) Sleep() time.Duration { return api.Fields(v).Duration("spec.sleep") }
 func (v PodSpec) HasSleep() bool       { return api.Fields(v).Has("spec.sleep") }
+func (v PodSpec) OneOff() string       { return api.Fields(v).String("spec.oneOff") }
+func (v PodSpec) HasOneOff() bool      { return api.Fields(v).Has("spec.oneOff") }
 func (v PodSpec) Volumes() Map[PodSpecVolume] {
 	return Map[PodSpecVolume]{api.Fields(v), "spec.volumes", newPodSpecVolume}
 }

@@ -19,7 +19,7 @@ func composeCommand(c *command.Parts) *cobra.Command {
 	group := &cobra.Command{
 		Use: "compose", Hidden: true, DisableFlagParsing: true, Args: cobra.ArbitraryArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return errors.New("`peer compose` has the commands up, down, ls, ps, logs, exec, restart, stop and start; " +
+			return errors.New("`peer compose` has the commands up, down, ls, ps, logs, exec, run, restart, stop and start; " +
 				"`peer deploy` also builds the images, and `peer plan -f compose.yaml` checks the file")
 		},
 	}
@@ -32,7 +32,8 @@ func composeCommand(c *command.Parts) *cobra.Command {
 		}
 		return nil
 	}
-	group.AddCommand(composeUp(c), composeDown(c), alias(listOf(c, "namespaces"), "ls"), inProject(c, ps), logs, composeExec(c),
+	group.AddCommand(composeUp(c), composeDown(c), alias(listOf(c, "namespaces"), "ls"), inProject(c, ps), logs,
+		interactive(c, alias(containers.ExecCommand(c), "exec SERVICE COMMAND")), interactive(c, containers.ComposeRunCommand(c)),
 		perService(c, workloads.RestartCommand(c)), perService(c, workloads.StopCommand(c)), perService(c, workloads.StartCommand(c)))
 	return group
 }
@@ -67,9 +68,9 @@ func perService(c *command.Parts, cmd *cobra.Command) *cobra.Command {
 	return inProject(c, alias(cmd, cmd.Name()+" [SERVICE]"))
 }
 
-// composeExec is `peer exec` with Compose's defaults: it passes on the input and the terminal, and needs no --.
-func composeExec(c *command.Parts) *cobra.Command {
-	cmd := preset(alias(containers.ExecCommand(c), "exec SERVICE COMMAND"), "stdin", "true")
+// interactive gives Compose's defaults to exec or run: the command passes on the input and the terminal, and needs no --.
+func interactive(c *command.Parts, cmd *cobra.Command) *cobra.Command {
+	preset(cmd, "stdin", "true")
 	cmd.Flags().SetInterspersed(false)
 	plain := cmd.Flags().BoolP("no-tty", "T", false, "allocate no terminal")
 
@@ -78,7 +79,7 @@ func composeExec(c *command.Parts) *cobra.Command {
 		if !*plain && !cmd.Flags().Changed("tty") && c.Term.HasTerminal() && terminal.IsTerminal(c.Term.RawOut) {
 			preset(cmd, "tty", "true")
 		}
-		if args[1] == "--" && len(args) > 2 {
+		if len(args) > 2 && args[1] == "--" {
 			args = slices.Delete(args, 1, 2)
 		}
 		return run(cmd, args)

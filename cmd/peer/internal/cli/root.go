@@ -72,7 +72,7 @@ func addCommands(c *command.Parts, root *cobra.Command) {
 		specs.DeployCommand(c), specs.ApplyCommand(c), specs.PlanCommand(c), inspect.AppsCommand(c), inspect.GetCommand(c),
 		inspect.StatusCommand(c), inspect.WhyCommand(c), containers.LogsCommand(c), specs.RollbackCommand(c), dashboard.Command(c, runLine))
 	command.AddGroup(root, "Workload",
-		workloads.RunCommand(c), specs.EditCommand(c), specs.DeleteCommand(c), workloads.RestartCommand(c),
+		containers.WithLike(c, workloads.RunCommand(c)), specs.EditCommand(c), specs.DeleteCommand(c), workloads.RestartCommand(c),
 		workloads.StopCommand(c), workloads.StartCommand(c),
 		workloads.SwitchCommand(c), workloads.RollCommand(c), workloads.WaitCommand(c), withList(c, workloads.JobCommand(c)))
 	command.AddGroup(root, "Container",

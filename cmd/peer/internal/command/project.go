@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/selector"
 )
 
@@ -136,13 +137,13 @@ func (r *Resolver) checkChange(p projectName) error {
 	return r.checkGivenProject(p)
 }
 
-// ObjectsIn returns the objects of a namespace, with only their parent and the fields at the paths.
+// ObjectsIn returns the objects of a namespace, with only their origin and the fields at the paths.
 func (r *Resolver) ObjectsIn(ctx context.Context, namespace string, paths ...string) ([]*apiv1.Object, error) {
-	got, err := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Namespace: namespace, Paths: append(paths, "spec.parent")})
+	got, err := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Namespace: namespace, Paths: append(paths, "spec.parent", pod.FieldOneOff)})
 	return slices.DeleteFunc(got.GetObjects(), func(o *apiv1.Object) bool { return o.GetKey().GetNamespace() != namespace }), err
 }
 
-// IsApp reports whether an object is a deployment, a job, or a pod that belongs to neither.
+// IsApp reports whether an object is a deployment, a job, or a pod that belongs neither to those nor to a one-off command.
 func IsApp(o *apiv1.Object) bool {
-	return kinds.Catalog().Table(o.GetKey().GetKind()).IsWorkload() && client.ParentID(o) == ""
+	return kinds.Catalog().Table(o.GetKey().GetKind()).IsWorkload() && client.ParentID(o) == "" && !pod.IsOneOff(o.GetFields())
 }

@@ -15,6 +15,7 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -44,7 +45,7 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 
-			err = runExec(cmd.Context(), c, start, stdin || start.GetTty())
+			err = runExec(cmd.Context(), c, start, stdin)
 			isRefused := client.Is(err, api.NotFound) || client.Is(err, api.Invalid)
 			if isRefused && cmd.Flags().Changed("container") && cmd.ArgsLenAtDash() < 0 {
 				c.Term.Say("note: if -c belongs to the command, put -- before that: `peer exec %s -- %s -c …`", args[0], args[1])
@@ -52,13 +53,24 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVarP(&start.Container, "container", "c", "", "the container (default: the only one without a role)")
-	cmd.Flags().BoolVarP(&stdin, "stdin", "i", false, "pass the standard input to the command")
-	cmd.Flags().BoolVarP(&start.Tty, "tty", "t", false, "allocate a terminal")
-	cmd.Flags().StringVarP(&start.User, "user", "u", "", "run as `USER` or USER:GROUP, by name or number (default: the container's)")
-	cmd.Flags().StringVarP(&start.Workdir, "workdir", "w", "", "run in this `DIRECTORY` (default: the container's)")
-	cmd.Flags().StringArrayVarP(&start.Env, "env", "e", nil, "set a variable as `NAME=VALUE`; NAME alone passes on its value here")
+	cmd.Flags().AddFlagSet(execFlags(start, &stdin))
+	envFlag(cmd, start)
 	return cmd
+}
+
+// execFlags returns the flags that say how a command runs, except -e.
+func execFlags(start *apiv1.ExecStart, stdin *bool) *pflag.FlagSet {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.StringVarP(&start.Container, "container", "c", "", "the container (default: the only one without a role)")
+	flags.BoolVarP(stdin, "stdin", "i", false, "pass the standard input to the command")
+	flags.BoolVarP(&start.Tty, "tty", "t", false, "allocate a terminal")
+	flags.StringVarP(&start.User, "user", "u", "", "run as `USER` or USER:GROUP, by name or number (default: the container's)")
+	flags.StringVarP(&start.Workdir, "workdir", "w", "", "run in this `DIRECTORY` (default: the container's)")
+	return flags
+}
+
+func envFlag(cmd *cobra.Command, start *apiv1.ExecStart) {
+	cmd.Flags().StringArrayVarP(&start.Env, "env", "e", nil, "set a variable as `NAME=VALUE`; NAME alone passes on its value here")
 }
 
 // completeExec checks the user, directory and variables of a command, and adds the values of variables that have none.
@@ -122,29 +134,39 @@ func (s *execStream) send(in *apiv1.ExecInput) error {
 }
 
 func runExec(ctx context.Context, c *command.Parts, start *apiv1.ExecStart, stdin bool) error {
+	if err := measureTerminal(c.Term, start); err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stream, err := c.Conn.Peer().Exec(ctx)
 	if err != nil {
 		return err
 	}
+	defer stream.CloseResponse()
 	s := &execStream{stream: stream}
+	s.send(&apiv1.ExecInput{Start: start})
+	return s.attend(ctx, c.Term, start, stdin, cancel)
+}
+
+// attend connects a started command to the terminal until it exits. cancel ends the context, which is that of the stream.
+func (s *execStream) attend(ctx context.Context, t *terminal.Terminal, start *apiv1.ExecStart, stdin bool, cancel func(error)) error {
 	if start.GetTty() {
-		restore, err := rawTerminal(ctx, c.Term, start, s)
+		restore, err := rawTerminal(ctx, t, s)
 		if err != nil {
 			return err
 		}
 		defer restore()
 	}
-	s.send(&apiv1.ExecInput{Start: start})
-	if stdin {
+	if stdin || start.GetTty() {
 		// A read of the standard input can't be interrupted, so this goroutine ends with the program.
-		go s.feed(c.Term.In, cancel)
+		go s.feed(t.In, cancel)
 	} else {
 		s.send(&apiv1.ExecInput{CloseStdin: true})
 	}
 
-	err = execOutput(c.Term, s)
+	err := execOutput(t, s)
 	if cause := context.Cause(ctx); errors.Is(cause, errInput) {
 		return cause
 	}
@@ -182,7 +204,6 @@ func notStarted(err error) error {
 
 // execOutput copies the command's output until the command exits.
 func execOutput(t *terminal.Terminal, s *execStream) error {
-	defer s.stream.CloseResponse()
 	for {
 		out, err := s.stream.Receive()
 		if errors.Is(err, io.EOF) {

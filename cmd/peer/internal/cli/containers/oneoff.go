@@ -1,0 +1,170 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/internal/base/rpc"
+)
+
+const oneOffHelp = "With --like, run one command in a pod of its own, and exit with its exit code. The pod has one container of the app,\n" +
+	"with its image, variables, secrets and Allows, but no ports, probes, hooks or dependencies, and no Service selects it.\n" +
+	"It is like the app's newest ready pod, or else like its newest spec. It counts against the quota.\n\n" +
+	"As with `peer exec`, the command runs without the image's entrypoint, takes the right to enter the app, and enters\n" +
+	"no spec or log, like the values of -e. Without a command, the container's own runs. A deploy leaves it running, and a\n" +
+	"drain ends it. The pod is deleted when the command ends or loses its connection.\n\n" +
+	"With --volumes, it shares the app's volumes with the running pods, on their machine. It also gets the shares, and\n" +
+	"the directories of the machine that the app writes to. For those of another replica, name that pod."
+
+// oneOff holds the flags of a one-off command.
+type oneOff struct {
+	start *apiv1.ExecStart
+	stdin bool
+}
+
+// flags returns the flags beside -e.
+func (o *oneOff) flags() *pflag.FlagSet {
+	flags := execFlags(o.start, &o.stdin)
+	flags.BoolVar(&o.start.Volumes, "volumes", false, "mount the app's volumes")
+	flags.Bool("rm", true, "has no effect: the pod is always deleted")
+	return flags
+}
+
+// WithLike adds --like to `peer run`, which must have -e.
+func WithLike(c *command.Parts, cmd *cobra.Command) *cobra.Command {
+	o, app := oneOff{start: &apiv1.ExecStart{}}, ""
+	plain, own := pflag.NewFlagSet("", pflag.ContinueOnError), o.flags()
+	plain.AddFlagSet(cmd.Flags())
+	own.VisitAll(func(f *pflag.Flag) { f.Usage = "with --like: " + f.Usage })
+	cmd.Flags().AddFlagSet(own)
+	cmd.Flags().Func("like", "run one command in a pod that is like those of this `APP`", func(name string) error {
+		if name == "" {
+			return errors.New("the name is empty")
+		}
+		app = name
+		cmd.Flags().SetInterspersed(false)
+		return nil
+	})
+
+	cmd.Short += ", or run a one-off command"
+	cmd.Long = "Create a pod with one container.\n\n" + oneOffHelp
+	cmd.Example += "\n  peer run --like shop/web -it --rm -- rails console"
+
+	checkArgs, create := cmd.Args, cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if app != "" {
+			return cmp.Or(refuseFlags(plain, "--%s is for a pod that stays, and can't be used with --like", "env"), checkCommand(cmd, args))
+		}
+		return cmp.Or(refuseFlags(own, "--%s needs --like APP; to enter a pod that stays, use `peer exec`"), checkArgs(cmd, args))
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if app == "" {
+			return create(cmd, args)
+		}
+		o.start.Env = cmd.Flag("env").Value.(pflag.SliceValue).GetSlice()
+		return o.run(cmd.Context(), c, app, args)
+	}
+	return cmd
+}
+
+// refuseFlags returns an error for a flag of a set that was given. format has a place for its name.
+func refuseFlags(flags *pflag.FlagSet, format string, except ...string) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !slices.Contains(except, f.Name) {
+			err = fmt.Errorf(format, f.Name)
+		}
+	})
+	return err
+}
+
+// checkCommand refuses a name for the pod, which would be taken for the program.
+func checkCommand(_ *cobra.Command, args []string) error {
+	if len(args) > 1 && args[1] == "--" && !strings.Contains(args[0], "/") {
+		return fmt.Errorf("%q: a one-off pod takes no name; put -- before the command", args[0])
+	}
+	return nil
+}
+
+// ComposeRunCommand returns `peer compose run`, which takes the app as its first argument.
+func ComposeRunCommand(c *command.Parts) *cobra.Command {
+	o := oneOff{start: &apiv1.ExecStart{}}
+	cmd := &cobra.Command{
+		Use: "run SERVICE [COMMAND]", Short: "Run a one-off command", Long: "This is `peer run --like SERVICE`.\n\n" + oneOffHelp,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return errors.New("name a service: peer compose run SERVICE [COMMAND]")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), c, args[0], args[1:]) },
+	}
+	cmd.Flags().AddFlagSet(o.flags())
+	envFlag(cmd, o.start)
+	command.Tolerate(cmd, "no-deps", "")
+	return cmd
+}
+
+func (o *oneOff) run(ctx context.Context, c *command.Parts, app string, args []string) (err error) {
+	start := o.start
+	if start.Key, err = c.Keys.OneWorkload(ctx, []string{app}, &start.Container); err != nil {
+		return err
+	}
+	start.Args, start.Author = args, c.Conn.Author()
+	if err := cmp.Or(completeExec(ctx, c, start), measureTerminal(c.Term, start)); err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stream, err := c.Conn.Peer().RunOneOff(ctx)
+	if err != nil {
+		return err
+	}
+	defer stream.CloseResponse()
+	s := &execStream{stream: stream}
+	s.send(&apiv1.ExecInput{Start: start})
+
+	if err := awaitPod(c.Term, s); err != nil { // until then, the terminal is not raw, so that Ctrl-C works
+		return err
+	}
+	err = s.attend(ctx, c.Term, start, o.stdin, cancel)
+
+	// The stream ends once the pod is deleted, so that its share of the quota is free for the next command.
+	status, failed := errors.AsType[*exit.Status](err)
+	if err == nil || failed {
+		_, end := stream.Receive()
+		if failed && status.Err == nil && !errors.Is(end, io.EOF) {
+			status.Err = client.AsError(end)
+		}
+	}
+	return err
+}
+
+// awaitPod waits for the first message, which says that the pod runs.
+func awaitPod(t *terminal.Terminal, s *execStream) error {
+	started, err := s.stream.Receive()
+	if rpc.LacksCall(err) {
+		return errors.New("the peer is too old for one-off commands; run `peer upgrade`, or use `peer exec`")
+	}
+	if err != nil {
+		return client.AsError(err)
+	}
+
+	if paths := started.GetUnmounted(); len(paths) > 0 {
+		t.Say("note: the command lacks the app's data in %s; --volumes mounts it", strings.Join(paths, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+//go:build system
+
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// oneOffShop has an app with a secret, a volume and a label that a Service and Allows select, a crashing app, and a database.
+var oneOffShop = join(
+	`{kind: Secret, namespace: shop, name: db, spec: {values: {password: first-of-two-values}}}`+"\n",
+	oneOffApp("Deployment", "web", `labels: {app: web}, volumes: {data: {type: directory}}`,
+		`ports: {http: 8080}, env: {PASSWORD: "${secret/db:password}"}, mounts: {data: {path: /data}, `+machineTools+`}`),
+	oneOffApp("Deployment", "broken", `labels: {app: broken}`, `args: [--exit-after, 0s, --exit-code, "3"], ports: {http: 8080}`),
+	oneOffApp("Pod", "db", `labels: {app: db}`, `ports: {http: 8080}`),
+	`{kind: Service, namespace: shop, name: front, spec: {select: {app: web}, ports: {http: {port: 8080}}}}`+"\n",
+	`{kind: Allow, namespace: shop, name: db, spec: {from: {labels: {app: web}}, to: {labels: {app: db}}}}`+"\n",
+	`{kind: Allow, namespace: shop, name: web, spec: {from: {labels: {app: db}}, to: {labels: {app: web}}}}`+"\n",
+)
+
+// machineTools mounts the shell of the machine.
+const machineTools = `usr: {machine: /usr, path: /usr, readonly: true}, lib: {machine: /lib, path: /lib, readonly: true},
+  lib64: {machine: /lib64, path: /lib64, readonly: true}`
+
+func oneOffApp(kind, name, spec, container string) string {
+	return fmt.Sprintf("{kind: %s, namespace: shop, name: %s, spec: {%s, containers: {app: {image: %q, %s}}}}\n",
+		kind, name, spec, helloImage, container)
+}
+
+// oneOffs returns the one-off pods that machine n knows.
+func (c *cluster) oneOffs(t *testing.T, n int) (keys []string) {
+	t.Helper()
+	for _, key := range strings.Fields(c.must(t, n, "get", "pods", "-o", "name")) {
+		if strings.Contains(key, "-run-") {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// console is a one-off command that lasts.
+type console struct {
+	*exec.Cmd
+	output safeBuffer
+	pod    string
+}
+
+// console starts a command of hello like an app at machine n, once no other one-off pod is left.
+func (c *cluster) console(t *testing.T, n int, flags ...string) *console {
+	t.Helper()
+	until(t, "earlier one-off pods are gone", func() bool { return len(c.oneOffs(t, n)) == 0 })
+
+	args := append([]string{"--socket", c.lab.Socket(n), "run"}, flags...)
+	s := &console{Cmd: exec.CommandContext(t.Context(), c.peer, append(args, "--", "hello", "--lines-per-second", "20")...)}
+	s.Stdout, s.Stderr = &s.output, &s.output
+	check(t, s.Start())
+	s.goesOn(t)
+	s.pod = c.oneOffs(t, n)[0]
+	return s
+}
+
+func (s *console) goesOn(t *testing.T) {
+	t.Helper()
+	before := strings.Count(s.output.String(), "\n")
+	until(t, "the command prints", func() bool { return strings.Count(s.output.String(), "\n") > before+10 })
+}
+
+func TestOneOffCommands(t *testing.T) {
+	c := need(t)
+	c.apply(t, 1, "alice", oneOffShop)
+	c.awaitReady(t, 1, "pod/shop/db")
+	c.awaitReady(t, 1, "deployment/shop/web")
+	shell := func(n int, input, script string, flags ...string) string {
+		args := append([]string{"run", "--like", "shop/web", "--rm"}, flags...)
+		return c.ask(t, n, input, append(args, "--", "/usr/bin/sh", "-c", script)...).String()
+	}
+
+	t.Run("it has the app's variables, and its own stay out of the log", func(t *testing.T) {
+		says(t, shell(2, "typed\n", `read line; echo $line $PASSWORD $OWN; exit 7 # own-command`, "-i", "-e", "OWN=own-value-of-a-run"),
+			"exit code 7", "typed first-of-two-values own-value-of-a-run")
+		c.hides(t, "own-value-of-a-run", "# own-command")
+		refusesWith(t, 127, c.ask(t, 3, "", "compose", "run", "-n", "shop", "--rm", "db", "absent", "-x"), "executable file not found")
+	})
+
+	t.Run("it gets volumes only on request", func(t *testing.T) {
+		says(t, shell(3, "", "echo kept >/data/file", "--volumes"), "exit code 0")
+		says(t, c.must(t, 1, "exec", "shop/web", "--", "/usr/bin/cat", "/data/file"), "kept")
+		says(t, shell(1, "", "test -e /data/file"), "exit code 1", "lacks the app's data in /data; --volumes mounts it")
+	})
+
+	t.Run("it works while the app crashes, under the app's Allows", func(t *testing.T) {
+		says(t, c.ask(t, 2, "", "run", "--like", "shop/broken").String(), "exit code 3")
+		says(t, c.ask(t, 2, "", "run", "--like", "shop/broken", "hello", "--get", "http://db:8080/").String(), "connection refused")
+		says(t, c.must(t, 2, "run", "--like", "shop/web", "hello", "--get", "http://db:8080/"), "hello from db")
+	})
+
+	t.Run("it gets no visitors, outlasts a deploy, and ends with its command", func(t *testing.T) {
+		s := c.console(t, 1, "--like", "shop/web")
+		c.awaitReady(t, 1, s.pod)
+		for range 12 {
+			if got := c.must(t, 1, "exec", "shop/db", "--", "hello", "--get", "http://front:8080/"); strings.Contains(got, "-run-") {
+				t.Fatalf("the service leads to the one-off pod: %s", got)
+			}
+		}
+
+		c.apply(t, 1, "alice", strings.Replace(oneOffShop, "first-of", "second-of", 1))
+		until(t, "the app has the new value", func() bool {
+			return strings.Contains(c.ask(t, 1, "", "exec", "shop/web", "--", "/usr/bin/env").out, "second-of")
+		})
+		s.goesOn(t)
+
+		check(t, s.Process.Kill())
+		_ = s.Wait() // it was killed
+		c.awaitGone(t, 1, s.pod)
+	})
+
+	t.Run("its pod goes after the end of the peer that took it", func(t *testing.T) {
+		s := c.console(t, 3, "--like", "shop/db")
+		check(t, syscall.Kill(c.lab.PID(3), syscall.SIGKILL))
+		if s.Wait() == nil {
+			t.Errorf("the command has succeeded without its peer: %s", s.output.String())
+		}
+		c.laboratory(t, "start", "3")
+		c.awaitGone(t, 1, s.pod)
+	})
+
+	t.Run("a drain ends it, and says so", func(t *testing.T) {
+		s := c.console(t, 1, "--like", "shop/db")
+		machine := c.current(t, 1, s.pod).status("machine")
+		c.must(t, 1, "delete", "deployment/shop/broken", "deployment/shop/web")
+		c.must(t, 1, "machine", "drain", machine)
+		if s.Wait() == nil {
+			t.Error("the command has succeeded")
+		}
+		says(t, s.output.String(), "had to leave "+machine)
+		c.awaitGone(t, 1, s.pod)
+	})
+}
