@@ -98,45 +98,53 @@ func TestOneOffCommands(t *testing.T) {
 		says(t, c.must(t, 2, "run", "--like", "shop/web", "hello", "--get", "http://db:8080/"), "hello from db")
 	})
 
-	t.Run("it gets no visitors, outlasts a deploy, and ends with its command", func(t *testing.T) {
-		s := c.console(t, 1, "--like", "shop/web")
-		c.awaitReady(t, 1, s.pod)
-		for range 12 {
-			if got := c.must(t, 1, "exec", "shop/db", "--", "hello", "--get", "http://front:8080/"); strings.Contains(got, "-run-") {
-				t.Fatalf("the service leads to the one-off pod: %s", got)
-			}
+	t.Run("it gets no visitors, outlasts a deploy, and ends with its command", c.oneOffOutlastsADeploy)
+	t.Run("its pod goes after the end of the peer that took it", c.oneOffGoesWithItsPeer)
+	t.Run("a drain ends it, and says so", c.oneOffEndsInADrain)
+}
+
+func (c *cluster) oneOffOutlastsADeploy(t *testing.T) {
+	s := c.console(t, 1, "--like", "shop/web")
+	c.awaitReady(t, 1, s.pod)
+	for range 12 {
+		if got := c.must(t, 1, "exec", "shop/db", "--", "hello", "--get", "http://front:8080/"); strings.Contains(got, "-run-") {
+			t.Fatalf("the service leads to the one-off pod: %s", got)
 		}
+	}
 
-		c.apply(t, 1, "alice", strings.Replace(oneOffShop, "first-of", "second-of", 1))
-		until(t, "the app has the new value", func() bool {
-			return strings.Contains(c.ask(t, 1, "", "exec", "shop/web", "--", "/usr/bin/env").out, "second-of")
-		})
-		s.goesOn(t)
-
-		check(t, s.Process.Kill())
-		_ = s.Wait() // it was killed
-		c.awaitGone(t, 1, s.pod)
+	next := strings.Replace(oneOffShop, "first-of", "second-of", 1)
+	if plan := c.plan(t, 1, next); strings.Contains(plan, s.pod) {
+		t.Errorf("the plan affects the one-off pod:\n%s", plan)
+	}
+	c.apply(t, 1, "alice", next)
+	until(t, "the app has the new value", func() bool {
+		return strings.Contains(c.ask(t, 1, "", "exec", "shop/web", "--", "/usr/bin/env").out, "second-of")
 	})
+	s.goesOn(t)
 
-	t.Run("its pod goes after the end of the peer that took it", func(t *testing.T) {
-		s := c.console(t, 3, "--like", "shop/db")
-		check(t, syscall.Kill(c.lab.PID(3), syscall.SIGKILL))
-		if s.Wait() == nil {
-			t.Errorf("the command has succeeded without its peer: %s", s.output.String())
-		}
-		c.laboratory(t, "start", "3")
-		c.awaitGone(t, 1, s.pod)
-	})
+	check(t, s.Process.Kill())
+	_ = s.Wait() // it was killed
+	c.awaitGone(t, 1, s.pod)
+}
 
-	t.Run("a drain ends it, and says so", func(t *testing.T) {
-		s := c.console(t, 1, "--like", "shop/db")
-		machine := c.current(t, 1, s.pod).status("machine")
-		c.must(t, 1, "delete", "deployment/shop/broken", "deployment/shop/web")
-		c.must(t, 1, "machine", "drain", machine)
-		if s.Wait() == nil {
-			t.Error("the command has succeeded")
-		}
-		says(t, s.output.String(), "had to leave "+machine)
-		c.awaitGone(t, 1, s.pod)
-	})
+func (c *cluster) oneOffGoesWithItsPeer(t *testing.T) {
+	s := c.console(t, 3, "--like", "shop/db")
+	check(t, syscall.Kill(c.lab.PID(3), syscall.SIGKILL))
+	if s.Wait() == nil {
+		t.Errorf("the command has succeeded without its peer: %s", s.output.String())
+	}
+	c.laboratory(t, "start", "3")
+	c.awaitGone(t, 1, s.pod)
+}
+
+func (c *cluster) oneOffEndsInADrain(t *testing.T) {
+	s := c.console(t, 1, "--like", "shop/db")
+	machine := c.current(t, 1, s.pod).status("machine")
+	c.must(t, 1, "delete", "deployment/shop/broken", "deployment/shop/web")
+	c.must(t, 1, "machine", "drain", machine)
+	if s.Wait() == nil {
+		t.Error("the command has succeeded")
+	}
+	says(t, s.output.String(), "had to leave "+machine)
+	c.awaitGone(t, 1, s.pod)
 }

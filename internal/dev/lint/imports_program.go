@@ -109,7 +109,7 @@ func serverRules() []Rule {
 		}},
 		{Of: "server/internal/oneoff", Own: []string{
 			"api", "internal/auth/access", "internal/diagnose/inspect", "internal/logs", "internal/machine/sources", "internal/spec/wire",
-			"kinds/job", "kinds/pod", "kinds/podset", "lifecycle", "peer",
+			"kinds/job", "kinds/pod", "kinds/podset", "kinds/volume", "lifecycle", "peer",
 		}},
 		{Of: "server/internal/untrusted", Libraries: wire, Own: []string{"api/v1", "internal/spec/wire", "internal/telemetry/gather"}},
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},

@@ -5,8 +5,8 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// PossibleUsers returns the objects of a kind that may use a config or a secret, sorted by key, without children and deleted ones.
-// [lifecycle.Kind.Uses] decides whether they do.
+// PossibleUsers returns the objects of a kind that may use a config or a secret, sorted by key, without children and deleted ones,
+// and without one-off pods, which no change of it affects. [lifecycle.Kind.Uses] decides whether they do.
 func PossibleUsers(v lifecycle.View, kind *lifecycle.Kind, source api.Key) []*lifecycle.Object {
 	if kind.Uses == nil {
 		return nil
@@ -15,7 +15,7 @@ func PossibleUsers(v lifecycle.View, kind *lifecycle.Kind, source api.Key) []*li
 	sources := kind.Sources
 	bySource := Index{Name: "sources", Terms: func(o *lifecycle.Object) (terms []string) {
 		switch {
-		case o.Deleted || o.Fields.String("spec.parent.object") != "":
+		case o.Deleted || o.Fields.String("spec.parent.object") != "" || o.Fields.Has("spec.oneOff"):
 			return nil
 		case sources == nil:
 			return []string{o.Key.Namespace + "/"}

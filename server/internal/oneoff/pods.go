@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
 
@@ -167,6 +168,8 @@ func interruption(c *peer.Core, key api.Key, machine string) *api.Error {
 		why = "was deleted"
 	case seen.Object.Fields.String("lifecycle.target") == api.TargetStopped:
 		why = "was stopped"
+	case seen.Object.Fields.Has(volume.FieldRestore):
+		why = "was stopped for a rollback of its data"
 	case machine != "" && machineOf(seen.Object) != machine:
 		why = fmt.Sprintf("had to leave %s, as in a drain", machine)
 	default:

@@ -20,12 +20,12 @@ import (
 	"starling.dev/starling/internal/base/rpc"
 )
 
-const oneOffHelp = "With --like, run one command in a pod of its own, and exit with its exit code. The pod has one container of the app,\n" +
-	"with its image, variables, secrets and Allows, but no ports, probes, hooks or dependencies, and no Service selects it.\n" +
-	"It is like the app's newest ready pod, or else like its newest spec. It counts against the quota.\n\n" +
+const oneOffHelp = "With --like, run one command in a pod of its own, and exit with its exit code. The pod has one container of\n" +
+	"the app, with its image, variables, secrets and Allows, but no ports, probes, hooks or dependencies. No Service\n" +
+	"selects it. It is like the app's newest ready pod, or else like its newest spec. It counts against the quota.\n\n" +
 	"As with `peer exec`, the command runs without the image's entrypoint, takes the right to enter the app, and enters\n" +
-	"no spec or log, like the values of -e. Without a command, the container's own runs. A deploy leaves it running, and a\n" +
-	"drain ends it. The pod is deleted when the command ends or loses its connection.\n\n" +
+	"no spec or log, like the values of -e. Without a command, the container's own runs. A deploy leaves it running. A\n" +
+	"drain, or a rollback of its data, ends it. The pod is deleted when the command ends or loses its connection.\n\n" +
 	"With --volumes, it shares the app's volumes with the running pods, on their machine. It also gets the shares, and\n" +
 	"the directories of the machine that the app writes to. For those of another replica, name that pod."
 
