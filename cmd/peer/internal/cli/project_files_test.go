@@ -75,3 +75,20 @@ func TestComposeFileNamesTheFiles(t *testing.T) {
 	f.run(t, "compose", "down").wantErr(t, exit.Error, "the project shop is not deployed")
 	f.run(t, "deploy", "broken").wantErr(t, exit.Error, `COMPOSE_FILE names "lost.yaml", which is no file`)
 }
+
+func TestAnApplyFindsTheStoredVariablesOfTheProjectThatItsFileNames(t *testing.T) {
+	enterFiles(t, map[string]string{"compose.yaml": "{name: my_shop, services: {web: {image: a, environment: {A: '${MAIL_TOKEN}'}}}}"})
+	var got *apiv1.ApplyRequest
+	f := taker(&got)
+	f.get = func(r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+		if r.GetKind() != "Secret" || r.GetNamespace() != "my-shop" {
+			return &apiv1.GetResponse{}, nil
+		}
+		return &apiv1.GetResponse{Objects: []*apiv1.Object{{Fields: map[string]string{"spec.values.MAIL_TOKEN": `"sealed-1"`}}}}, nil
+	}
+
+	f.run(t, "apply", "-f", "compose.yaml").wantErr(t, exit.OK, "MAIL_TOKEN is not set, and keeps its stored value")
+	if !strings.Contains(got.String(), "${secret/variables:MAIL_TOKEN}") {
+		t.Errorf("no spec refers to the stored value: %v", got)
+	}
+}
