@@ -133,6 +133,9 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 // entry converts a pod for the directory. It keeps a draining pod out of services, and a retained one in them.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
 	p := f.leftovers.demote(f.stopping.keep(o, pod.Entry(o, f.graph)))
+	if len(pod.Bound(o.Fields)) > 0 && f.isBoundDown(o.Key) {
+		p.Wanted = false
+	}
 	if _, ok := f.draining[o.ID]; ok && !p.Serving && !p.Outdated {
 		delete(f.draining, o.ID) // the state excludes it now
 	} else if ok {

@@ -61,14 +61,16 @@ type Follower struct {
 	draining          map[string]time.Time // until when a pod is kept out of services, by pod ID
 	retained          map[string]bool      // by pod ID; see Retain
 	stopping          waitingStops
-	enforced          bool // the policies in force match the state
-	host              hostPorts
-	balancer          balancer
-	begun             beginning
-	aliases           aliases
-	roster            roster
-	leftovers         *leftovers
-	lost              []lostPods // since follow last took them
+	// isBoundDown reports whether a pod stops with an object that it is bound to. It is valid only during the query of a step.
+	isBoundDown func(pod api.Key) bool
+	enforced    bool // the policies in force match the state
+	host        hostPorts
+	balancer    balancer
+	begun       beginning
+	aliases     aliases
+	roster      roster
+	leftovers   *leftovers
+	lost        []lostPods // since follow last took them
 
 	ended atomic.Bool // Run has returned
 }
@@ -205,6 +207,10 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	err := f.cfg.Query(ctx, func(c *peer.Core) {
 		f.siteFilter.set(selector.Withheld(c.Cluster(nil), f.cfg.Self))
 		f.stopping.waits = engine.StopWaits(c.Queries)
+		f.isBoundDown = func(pod api.Key) bool {
+			other, _ := c.BoundDown(pod)
+			return other != ""
+		}
 		for _, s := range f.subscriptions {
 			s.read(c.Changes)
 		}

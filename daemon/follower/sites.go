@@ -37,7 +37,7 @@ func newSites(cfg Config) (*site.Process, error) {
 
 // sitePods returns where the pods of a service or deployment accept connections to one of its ports. self names this machine.
 func sitePods(directory *service.Directory, self string, k api.Key, port string) site.Pods {
-	pods := site.Pods{Service: k, Port: port}
+	pods := site.Pods{Service: k, Port: port, Traits: site.Traits{Stopped: true}}
 	s, ok := directory.Named(k.Namespace, k.Name)
 	if !ok {
 		return pods
@@ -51,6 +51,7 @@ func sitePods(directory *service.Directory, self string, k api.Key, port string)
 	pods.At = s.SiteTargets(i)
 	pods.Traits = site.Traits{
 		Affinity: s.Affinity, Sleeps: slices.ContainsFunc(s.Endpoints, func(e service.Endpoint) bool { return e.Sleeps }),
+		Restarting: s.Restarting, Stopped: s.Stopped,
 	}
 	pods.Traits.Cohorts = cohorts(directory, s, pods.At)
 	pods.Traits.Fallback = service.Service{Endpoints: s.Fallback}.SiteTargets(i)

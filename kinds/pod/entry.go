@@ -26,6 +26,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Untrusted, p.AliasDistance = o.Results["address"].Untrusted, alias.Distance(o)
 	p.Home, _, _ = Home(o)
 	p.Outdated = !p.Serving && readyOn(o, p.Home)
+	p.Wanted, p.Down = isWanted(o), isDown(o)
 	p.Slot, p.Revision = int(parent.Slot()), parent.Revision()
 	p.Stateless = !HasVolumes(o.Fields) && spec.OnLoss() != LossFailover
 	p.Sleeps, p.SleepsAfter = spec.HasSleep(), SleepsAfter(o)
@@ -64,8 +65,19 @@ func readyOn(o *lifecycle.Object, machine string) bool {
 	doneThere := func(step string) bool {
 		return o.Results[step].Phase == lifecycle.PhaseDone && o.Results[step].Executor == machine
 	}
-	return !o.Deleted && fields.PodLifecycle(o.Fields).Target() == api.TargetReady && !Parked(o) &&
-		doneThere("container") && doneThere("ready") && fields.PodStatus(o.Select("status.ready")).Ready()
+	return isWanted(o) && doneThere("container") && doneThere("ready") && fields.PodStatus(o.Select("status.ready")).Ready()
+}
+
+// isWanted reports whether a pod should be ready.
+func isWanted(o *lifecycle.Object) bool {
+	return !o.Deleted && fields.PodLifecycle(o.Fields).Target() == api.TargetReady && !Parked(o)
+}
+
+// isDown reports whether a pod's containers have failed or ended, or fail their probes.
+func isDown(o *lifecycle.Object) bool {
+	ready := o.Results["ready"]
+	hasEnded := ready.Phase == lifecycle.PhaseDone && !fields.PodStatus(ready.Outputs).Ready()
+	return hasEnded || ready.Phase == lifecycle.PhaseFailed || o.Results["container"].Phase == lifecycle.PhaseFailed
 }
 
 // running reports whether a pod's containers run and are not about to stop. It need not be ready.

@@ -116,3 +116,33 @@ type anyCluster = lifecycle.Cluster // embedded by its own name, it would hide i
 func (h hashing) Done(o *lifecycle.Object, step string) bool {
 	return o.Results[step].Reads == h.graph.ReadsHash(o, step, "m1")
 }
+
+func TestAnEntryTellsARestartFromAFailureAndAStop(t *testing.T) {
+	g, err := lifecycle.NewGraph("Pod", Kind().Targets, Kind().Loops)
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := func(step string, phase lifecycle.Phase) func(*lifecycle.Object) {
+		return func(o *lifecycle.Object) { o.Results[step] = lifecycle.Result{Phase: phase, Executor: "m1"} }
+	}
+	for _, tt := range []struct {
+		name         string
+		change       func(*lifecycle.Object)
+		wanted, down bool
+	}{
+		{"its containers are replaced", result("container", lifecycle.PhaseStarted), true, false},
+		{"it has left its machine", result("container", lifecycle.PhaseUndone), true, false},
+		{"it waits for its probes", result("ready", lifecycle.PhaseStarted), true, false},
+		{"it has crashed", result("container", lifecycle.PhaseFailed), true, true},
+		{"its probe fails", result("ready", lifecycle.PhaseFailed), true, true},
+		{"it has ended", result("ready", lifecycle.PhaseDone), true, true},
+		{"it is stopped", func(o *lifecycle.Object) { o.Fields["lifecycle.target"] = api.Str(api.TargetStopped) }, false, false},
+		{"it is deleted", func(o *lifecycle.Object) { o.Deleted = true }, false, false},
+	} {
+		o := servingPod(t, g)
+		tt.change(o)
+		if p := Entry(o, g); p.Wanted != tt.wanted || p.Down != tt.down {
+			t.Errorf("%s: wanted is %t and down %t, want %t and %t", tt.name, p.Wanted, p.Down, tt.wanted, tt.down)
+		}
+	}
+}

@@ -130,6 +130,8 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 		pods := d.podsOf(now.Spec)
 		now.Endpoints, now.Fallback = d.endpoints(now.Spec, pods, func(p Pod) bool { return p.Serving })
 		now.Running, _ = d.endpoints(now.Spec, pods, func(p Pod) bool { return p.Serving || p.Running })
+		now.Stopped = !slices.ContainsFunc(pods, func(p Pod) bool { return p.Wanted })
+		now.Restarting = slices.ContainsFunc(pods, Pod.isRestarting) && !slices.ContainsFunc(pods, func(p Pod) bool { return p.Serving })
 		d.services[k] = now
 		d.own(old, now)
 		if fresh || !slices.EqualFunc(old.Endpoints, now.Endpoints, Endpoint.equal) {

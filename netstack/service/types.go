@@ -32,6 +32,9 @@ type Pod struct {
 	// Outdated reports whether it is ready on Home, but an edit or a move will replace its containers. That may take long,
 	// or never happen if the new image is missing.
 	Outdated bool
+	// Wanted reports whether it should be ready. Down reports whether its containers have failed or ended, or fail their probes.
+	// A wanted pod that neither serves nor is down is starting, restarting or moving.
+	Wanted, Down bool
 	// Stateless reports whether it has neither volumes nor a lease, so that it may serve on a silent machine while it is replaced.
 	Stateless bool
 	// Running reports whether its containers run and are not about to stop.
@@ -54,6 +57,9 @@ type Pod struct {
 	// SleepsAfter is how long such a pod stays awake without traffic.
 	SleepsAfter time.Duration
 }
+
+// isRestarting reports whether a pod that has been placed is on its way to serving.
+func (p Pod) isRestarting() bool { return p.Wanted && !p.Down && !p.Serving && p.Address.IsValid() }
 
 // Port is one port of a service.
 type Port struct {
@@ -160,6 +166,10 @@ type Service struct {
 	Running []Endpoint
 	// Fallback are the ready pods of machines in doubt that Endpoints leaves out, sorted by name. Sites retry with them.
 	Fallback []Endpoint
+	// Stopped says that none of its pods should be ready.
+	Stopped bool
+	// Restarting says that no pod serves with its current spec, and that one restarts or moves without a failure, or is about to.
+	Restarting bool
 }
 
 // Machine is the part of a machine that services and names need.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // attempt is a request that is open at a pod.
@@ -14,6 +15,7 @@ type attempt struct {
 	visit visit
 	pod   netip.AddrPort
 	tried []netip.AddrPort // includes pod
+	began time.Time
 	// repeatable says that the request is safe, and has a retry left.
 	repeatable bool
 

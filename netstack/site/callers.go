@@ -50,6 +50,17 @@ func newCallers(list []Caller) *callers {
 	return &index
 }
 
+// current returns the latest entry of a caller, or the given one if it is gone. c may be nil.
+func (cs callers) current(c *Caller) *Caller {
+	if c == nil {
+		return nil
+	}
+	if latest := cs[c.Addresses[0]]; latest != nil && latest.Key == c.Key {
+		return latest
+	}
+	return c
+}
+
 // internalSite returns the internal site with a name, in any form that the name server knows.
 func (t *table) internalSite(host, namespace string) (Site, bool) {
 	for _, domain := range []string{".svc." + netstack.Domain, ".svc"} {

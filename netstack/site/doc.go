@@ -13,5 +13,6 @@
 // Start reading at types.go, then server.go (the ports), handler.go (from a request to a route),
 // pods.go (from a route to a pod, with pick.go and breaker.go) and certificates.go. attempts.go tracks
 // the open requests, for machines that stop answering (doubt.go) and for pods that stop (drains.go).
+// hold.go makes requests wait while a service is between two pods.
 // record.go counts how they end, in the table of outcomes.go.
 package site

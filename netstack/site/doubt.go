@@ -1,26 +1,16 @@
 package site
 
 import (
-	"context"
 	"errors"
 	"net/netip"
 	"slices"
 	"sync"
-	"time"
 
 	"starling.dev/starling/api"
 )
 
 // errDoubted ends an attempt that was aborted for the sake of another pod.
 var errDoubted = errors.New("its machine has stopped answering")
-
-const (
-	// replaceTime is how long requests wait for a pod after a service has lost its last ones to a failover. A replacement takes over
-	// the address of its predecessor before it is ready.
-	replaceTime = 15 * time.Second
-	// noticeTime is how much later than the kernel's routes this process may learn of a failover.
-	noticeTime = time.Second
-)
 
 // broadcast wakes any number of goroutines. The zero value is ready for use.
 type broadcast struct {
@@ -82,35 +72,4 @@ func (f failover) hasTrusted(v visit, tried []netip.AddrPort) bool {
 		return f.pods.regular(v, service, traits, tried)
 	})
 	return ok
-}
-
-// awaitReplacement waits for a pod while a service of the route fails over, and reports whether one has come. It may have the
-// address of a pod that was tried. suspected says that the request has failed at a service whose pods were all in doubt.
-func (f failover) awaitReplacement(ctx context.Context, v visit, suspected bool) bool {
-	var until time.Time
-	if suspected {
-		until = time.Now().Add(noticeTime)
-	}
-
-	for {
-		changed := f.pods.changes.next()
-		for _, b := range v.route.Backends {
-			if due := f.pods.traits(serviceKey(v.site, b), v.route.Port).replacedBy; b.Weight > 0 && due.After(until) {
-				until = due
-			}
-		}
-		if !time.Now().Before(until) {
-			return false
-		}
-		if f.hasTrusted(v, nil) {
-			return true
-		}
-
-		select {
-		case <-changed:
-		case <-time.After(time.Until(until)):
-		case <-ctx.Done():
-			return false
-		}
-	}
 }

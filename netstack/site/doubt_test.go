@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"starling.dev/starling/api"
@@ -113,25 +112,6 @@ func TestOnlyASafeRequestLeavesAMachineInDoubt(t *testing.T) {
 		if got := <-answer; got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
-	}
-}
-
-func TestRequestsWaitForAPodOnlyDuringAFailover(t *testing.T) {
-	for _, doubted := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newChanging([]netip.AddrPort{netip.MustParseAddrPort("[::1]:1")}, Traits{Doubted: doubted})
-			c.set(nil, Traits{})
-			c.set(nil, Traits{})
-
-			answer := c.request(http.MethodPost)
-			synctest.Wait()
-			if waits := len(answer) == 0; waits != doubted {
-				t.Errorf("the last pod was in doubt: %t; the request waits: %t", doubted, waits)
-			}
-			if got := <-answer; got != "503" {
-				t.Errorf("without a replacement, got %q", got)
-			}
-		})
 	}
 }
 

@@ -20,7 +20,6 @@ import (
 // handler finds the route of each request.
 type handler struct {
 	table   atomic.Pointer[table]
-	callers atomic.Pointer[callers]
 	cluster netip.Prefix
 	filters *filter.Filters
 	// accesses holds the entries of the access log that the peer has not received yet.

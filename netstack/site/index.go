@@ -13,17 +13,20 @@ const orphanTime = 10 * time.Second
 // index holds the pods of each port. It is immutable.
 type index map[servicePort]Pods
 
-// next returns the index of the following state. It marks the services whose last pods have left while they were in doubt.
+// next returns the index of the following state. It begins a hold for each service whose last pods have left while they were in
+// doubt, or for a restart. A stop ends the hold.
 func (old index) next(s State, now time.Time) index {
 	next := index{}
 	for _, p := range s.Pods {
 		key := servicePort{p.Service, p.Port}
+		was := old[key]
+		lostLast := len(was.At) > 0 && len(p.At) == 0
 		switch {
-		case len(p.At) > 0:
-		case old[key].Traits.Doubted:
-			p.Traits.replacedBy = now.Add(replaceTime)
+		case p.Traits.Stopped:
+		case lostLast && (was.Traits.Doubted || p.Traits.Restarting):
+			p.Traits.heldUntil = now.Add(holdTime)
 		default:
-			p.Traits.replacedBy = old[key].Traits.replacedBy
+			p.Traits.heldUntil = was.Traits.heldUntil
 		}
 		next[key] = p
 	}

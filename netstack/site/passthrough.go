@@ -2,6 +2,7 @@ package site
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -102,29 +103,30 @@ func (p *pods) connect(ctx context.Context, v visit) (pod *net.TCPConn, err erro
 	began := p.now()
 	defer func() { p.outcomes.countRoute(v.key(), err != nil, p.now().Sub(began)) }()
 
-	var tried []netip.AddrPort
-	err = errNoPod
-	for range v.route.Retries + 1 {
-		to, ok := p.pick(v, tried)
-		if !ok {
-			break
+	s := newSearch(p, v)
+	defer s.end()
+
+	var last error
+	for {
+		to, err := s.next(ctx)
+		if err != nil {
+			return nil, cmp.Or(last, err)
 		}
-		tried = append(tried, to.pod)
 
 		attempt := p.now()
 		p.breakers.admit(v.key(), to.pod, attempt)
-		p.outcomes.countStart(targetOf(v.site, *v.route, to.pod))
 		dialer := net.Dialer{Timeout: backendOf(v, to).DialTimeout}
-		pod, err = dialer.DialTCP(ctx, "tcp", netip.AddrPort{}, to.pod)
-		if err == nil {
+		pod, last = dialer.DialTCP(ctx, "tcp", netip.AddrPort{}, to.pod)
+		switch {
+		case last == nil:
 			p.recordDial(v, to.pod, "", attempt)
-			break
-		}
-		if ctx.Err() == nil {
-			p.recordDial(v, to.pod, causeOf(nil, err, false), attempt)
+			return pod, nil
+		case ctx.Err() != nil:
+			return nil, last
+		case !s.excuse(to, last):
+			p.recordDial(v, to.pod, causeOf(nil, last, false), attempt)
 		}
 	}
-	return pod, err
 }
 
 // splice passes the bytes that were read from the client to the pod, and then joins the two.

@@ -34,6 +34,7 @@ type pods struct {
 	log       *slog.Logger
 	now       func() time.Time
 
+	callers  atomic.Pointer[callers]
 	client   forward.Client
 	attempts attempts
 	changes  broadcast // of the results of endpoints and traits
@@ -43,6 +44,8 @@ type pods struct {
 	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
 	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64
+	// held counts the requests that a hold has made wait, until they have an answer.
+	held atomic.Int64
 }
 
 // visit is a request that has found its route.
@@ -54,6 +57,12 @@ type visit struct {
 }
 
 func (v visit) key() routeKey { return routeKey{v.site, v.route.Path} }
+
+// fromOutside returns the visit without the limits of its caller.
+func (v visit) fromOutside() visit {
+	v.caller = nil
+	return v
+}
 
 // serve answers a request. The pod gets r.RequestURI and r.Header as they are; see [forward.Normalize].
 func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
@@ -69,8 +78,8 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	if failed {
 		p.failed.Add(1)
 	}
-	took := p.now().Sub(began)
-	p.outcomes.countRoute(v.key(), failed || (err != nil && !byVisitor(r, err)), took)
+	answered := p.now()
+	p.outcomes.countRoute(v.key(), failed || (err != nil && !byVisitor(r, err)), answered.Sub(began))
 
 	if err != nil {
 		p.log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
@@ -88,7 +97,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	}
 
 	err = answer.Relay()
-	p.recordDefect(a, r, answer, took)
+	p.recordDefect(a, r, answer, answered.Sub(a.began))
 	if err != nil {
 		panic(http.ErrAbortHandler) // the server breaks the connection, and logs nothing
 	}
@@ -117,49 +126,43 @@ func refusal(err error) (status int, reason string) {
 
 // ask tries pods until one answers, or until a retry could do something twice. The caller must end the attempt of an answer.
 func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Response, *attempt, error) {
-	var tried []netip.AddrPort
-	var last error
-	suspected := false
-	for left := v.route.Retries; left >= 0; left-- {
-		changed := p.changes.next()
-		to, ok := p.pick(v, tried)
-		if !ok && last == nil && v.caller != nil && p.hasOther(visit{site: v.site, route: v.route}, nil) {
-			return nil, nil, errors.Join(errRefused, forward.ErrClient)
-		}
-		if !ok && (failover{p}).awaitReplacement(r.Context(), v, suspected) {
-			tried = nil
-			to, ok = p.pick(v, tried)
-		}
-		if !ok {
-			return nil, nil, cmp.Or(last, errNoPod) // after a failure, there is a ready pod
-		}
-		tried, suspected = append(tried, to.pod), to.traits.Doubted
+	s := newSearch(p, v)
+	defer s.end()
 
-		began := p.now()
-		trial := p.breakers.admit(v.key(), to.pod, began)
-		p.outcomes.countStart(targetOf(v.site, *v.route, to.pod))
-		a := &attempt{visit: v, pod: to.pod, tried: tried, doubted: suspected, repeatable: left > 0 && forward.Repeatable(r)}
-		answer, err := p.send(w, r, a, to, changed)
-		p.record(v, to.pod, r, answer, err, began)
+	var last error
+	for {
+		to, err := s.next(r.Context())
+		if err != nil {
+			return nil, nil, cmp.Or(last, err) // after a failure, there is a ready pod
+		}
+
+		a := &attempt{
+			visit: s.visit, pod: to.pod, tried: s.tried, began: p.now(), doubted: to.traits.Doubted,
+			repeatable: s.left > 0 && forward.Repeatable(r),
+		}
+		trial := p.breakers.admit(v.key(), to.pod, a.began)
+		answer, err := p.send(w, r, a, to, s.changed)
+		if err == nil || !s.excuse(to, err) {
+			p.record(v, to.pod, r, answer, err, a.began)
+		}
 
 		if err != nil {
 			p.attempts.end(a)
 			last = fmt.Errorf("pod at %s: %w", to.pod, err)
 			if !mayRepeat(r, err) {
-				break
+				return nil, nil, last
 			}
 			continue
 		}
 
 		// The visitor need not suffer for the trial of a pod that was known to fail.
-		if trial && a.repeatable && isServerError(answer.StatusCode) && p.hasOther(v, tried) {
+		if trial && a.repeatable && isServerError(answer.StatusCode) && p.hasOther(s.visit, s.tried) {
 			answer.Discard()
 			p.attempts.end(a)
 			continue
 		}
 		return answer, a, nil
 	}
-	return nil, nil, last
 }
 
 // send begins an attempt, and returns when the response begins. changed is closed if the pods have changed since the choice.

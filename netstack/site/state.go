@@ -45,11 +45,15 @@ type Traits struct {
 	Fallback []netip.AddrPort `json:",omitempty"`
 	// Doubted says that the machines of all pods may be lost. Fallback is empty then.
 	Doubted bool `json:",omitempty"`
+	// Restarting says that a pod restarts or moves for a planned reason, or is about to, and that no up-to-date one is ready.
+	Restarting bool `json:",omitempty"`
+	// Stopped says that no pod should become ready.
+	Stopped bool `json:",omitempty"`
 	// Local lists the pods of this machine, which come last once its peer is gone. It is empty if other machines may be unreachable then.
 	Local []netip.AddrPort `json:",omitempty"`
 
-	// replacedBy is until when requests wait for a service without pods; see [replaceTime].
-	replacedBy time.Time
+	// heldUntil is the end of the service's last hold; see hold.go.
+	heldUntil time.Time
 }
 
 // servicePort is a port of a service, by name or number.

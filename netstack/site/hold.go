@@ -1,0 +1,154 @@
+package site
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"time"
+
+	"starling.dev/starling/internal/base/retry"
+	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/netstack/site/internal/forward"
+)
+
+// A hold begins when a service loses its last pods to a failover or to a planned restart; see [index.next]. Until it ends, requests
+// wait for a pod that accepts them. It outlasts the return of the pods, since one without a probe is ready before its port is open.
+
+const (
+	// holdTime is the length of a hold. It covers the default grace and a slow start, and most clients wait longer.
+	holdTime = 30 * time.Second
+	// maxHeld limits the waiting requests of all sites, so that they leave places for those that pods can answer.
+	maxHeld = maxRequests / 2
+	// noticeTime is how much later than the pod's machine, or the kernel's routes, this process may learn of the cause of a hold.
+	noticeTime = time.Second
+	// A held request pauses between two attempts, from firstRedial up to longestRedial.
+	firstRedial, longestRedial = 25 * time.Millisecond, 400 * time.Millisecond
+)
+
+// search finds a pod for each attempt of one request, and waits for one during a hold.
+type search struct {
+	pods  *pods
+	visit visit
+	// left is the number of attempts that may still begin.
+	left int
+	// tried lists the pods of the attempts since the last wait.
+	tried []netip.AddrPort
+	// changed is closed if the pods have changed since the last choice.
+	changed <-chan struct{}
+
+	// noticeBy is until when the request waits for a hold to begin. It is zero until it has failed at a pod that is about to leave.
+	noticeBy time.Time
+	pauses   retry.Backoff
+	excused  bool // the last attempt was
+	held     bool // the request counts against maxHeld
+}
+
+// newSearch begins a search. The caller must end it.
+func newSearch(p *pods, v visit) search {
+	return search{pods: p, visit: v, left: v.route.Retries + 1, pauses: retry.Backoff{First: firstRedial, Max: longestRedial}}
+}
+
+func (s *search) end() {
+	if s.held {
+		s.pods.held.Add(-1)
+	}
+}
+
+// next returns the pod for another attempt, or else errNoPod or errRefused.
+func (s *search) next(ctx context.Context) (choice, error) {
+	for s.left > 0 {
+		s.changed = s.pods.changes.next()
+		if to, ok := s.pods.pick(s.visit, s.tried); ok {
+			s.begin(to)
+			return to, nil
+		}
+
+		if len(s.tried) == 0 && s.visit.caller != nil && s.pods.hasOther(s.visit.fromOutside(), nil) {
+			return choice{}, errors.Join(errRefused, forward.ErrClient)
+		}
+		if !s.await(ctx) {
+			break
+		}
+
+		// The new pod may have the address of one that was tried, and the caller's list of permitted pods has changed with it.
+		s.tried, s.visit.caller = nil, s.pods.callers.Load().current(s.visit.caller)
+	}
+	return choice{}, errNoPod
+}
+
+// begin counts an attempt. An excused one and its repetitions are one request to the pod's load.
+func (s *search) begin(to choice) {
+	if !s.excused {
+		s.pods.outcomes.countStart(targetOf(s.visit.site, *s.visit.route, to.pod))
+	}
+	s.left--
+	s.tried, s.excused = append(s.tried, to.pod), false
+}
+
+// excuse takes the error of an attempt, and reports whether that only came too early for a new pod, or too late for an old one.
+// Such an attempt says nothing about the pod, and uses up no retry.
+func (s *search) excuse(to choice, err error) bool {
+	now := time.Now()
+	if to.traits.Doubted || (to.traits.Restarting && s.noticeBy.IsZero()) {
+		s.noticeBy = now.Add(noticeTime)
+	}
+
+	isBetweenPods := now.Before(to.traits.heldUntil) || (to.traits.Restarting && now.Before(s.noticeBy))
+	s.excused = isBetweenPods && forward.Unsent(err)
+	if s.excused {
+		s.left++
+	}
+	return s.excused
+}
+
+// await waits during a hold, and reports whether there is a pod to try then.
+func (s *search) await(ctx context.Context) bool {
+	if s.patience() <= 0 || !s.takePlace() {
+		return false
+	}
+	if len(s.tried) > 0 && !wake.After(ctx, s.pauses.Next()) {
+		return false
+	}
+
+	for {
+		changed := s.pods.changes.next()
+		if (failover{s.pods}).hasTrusted(s.visit.fromOutside(), nil) {
+			return true
+		}
+
+		patience := s.patience()
+		if patience <= 0 {
+			return false
+		}
+		select {
+		case <-changed:
+		case <-time.After(patience):
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// patience returns how much longer the request may wait.
+func (s *search) patience() time.Duration {
+	longest := time.Until(s.noticeBy)
+	for _, b := range s.visit.route.Backends {
+		if b.Weight > 0 {
+			longest = max(longest, time.Until(s.pods.traits(serviceKey(s.visit.site, b), s.visit.route.Port).heldUntil))
+		}
+	}
+	return longest
+}
+
+// takePlace reports whether the request is among those that may wait.
+func (s *search) takePlace() bool {
+	if s.held {
+		return true
+	}
+
+	s.held = s.pods.held.Add(1) <= maxHeld
+	if !s.held {
+		s.pods.held.Add(-1)
+	}
+	return s.held
+}
