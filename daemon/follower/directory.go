@@ -31,6 +31,7 @@ func (f *Follower) subscribe() {
 		}
 		return keys
 	}}
+	pageSites, pageConfigs := f.errorPages.subscribe()
 	f.subscriptions = []*subscription{
 		f.pods,
 		f.services("Service", servicekind.Entry),
@@ -44,6 +45,7 @@ func (f *Follower) subscribe() {
 		keep("Allow", f.allows, allow.Entry),
 		keep("Secret", f.secrets, func(o *lifecycle.Object) map[string]string { return o.Fields.Map(secret.Values) }),
 		f.siteFilter.apply(keep("Site", f.served, siteEntry)),
+		pageSites, pageConfigs,
 	}
 }
 

@@ -53,6 +53,7 @@ type Follower struct {
 	allows        map[api.Key]policy.Allow
 	secrets       map[api.Key]map[string]string // references, by the names of the values
 	served        map[api.Key]site.Site
+	errorPages    errorPages
 	siteFilter    namespaceFilter // keeps the sites out of served whose certificates this machine may not have
 	inStep        bool            // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time

@@ -14,14 +14,16 @@ import (
 	"starling.dev/starling/netstack/site"
 )
 
-// siteEntry converts a site to the form that the process serves, but without the values of secrets. The Roots of a route hold the name
-// of their secret.
+// siteEntry converts a site to the form that the process serves, but without its error page and the values of secrets. The Roots of a
+// route hold the name of their secret.
 func siteEntry(o *lifecycle.Object) site.Site {
 	f := o.Fields
 	e := site.Site{
 		Key: o.Key, Hosts: f.Strings("spec.hosts"), Internal: sitekind.IsInternal(f),
 		TrustedProxies: sitekind.Ranges(f, "spec.trustedProxies"), CanonicalHost: f.String("spec.canonicalHost"),
 		TLS: site.TLS{Secret: sitekind.Secret(o.Key, f).Name, Default: f.Bool("spec.tls.default"), Passthrough: f.Bool("spec.tls.passthrough")},
+
+		Maintenance: sitekind.MaintenanceOf(f),
 	}
 	for _, r := range sitekind.Routes(f) {
 		route := site.Route{

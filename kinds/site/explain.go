@@ -40,13 +40,14 @@ func All() api.Key { return api.Key{Kind: table.Name} }
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
-			hostNotValidatedDoc, recordLeftDoc,
+			hostNotValidatedDoc, recordLeftDoc, errorPageDoc, maintenanceDoc,
 			{Code: entranceSilent, Means: "A machine is silent, so visitors whose DNS leads there get no answer."},
 			{Code: hostElsewhere, Means: "Another site lists a host that this one covers only by a wildcard, so that site gets the requests."},
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
 			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
 		}, retiredDocs, needDocs, nameDocs, unusedDocs),
-		Findings: findings, Affects: failingInFront, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
+		Findings: findings, Affects: failingInFront, Supports: backends, Cause: cause, Describe: describe, Phase: phase,
+		Observed: true, Everywhere: true,
 	}
 }
 
@@ -100,7 +101,8 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 			list[i].Severity = finding.Critical
 		}
 	}
-	list = append(list, unmetNeeds(s, of.Object)...)
+	list = duringMaintenance(of.Object, append(list, unmetNeeds(s, of.Object)...))
+	list = append(list, missingErrorPage(s, of.Object)...)
 	list = slices.Concat(list, orderFindings(of.Object), literalPaths(key, of.Object.Fields), withoutShare(of.Object))
 	return slices.Concat(list, takenHosts(s, of.Object), shadowedRoutes(of.Object), reachFindings(s, of.Object))
 }
@@ -199,6 +201,9 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		return servicekind.WithHolders(s, o, f)
 	}
 
+	if o.Fields.Bool(FieldMaintenance) {
+		f.Severity, f.Intended = finding.Notice, true
+	}
 	for _, e := range ends(o.Fields) {
 		if !o.Derived.Has(e.field()) {
 			continue

@@ -121,6 +121,9 @@ func uses(f api.Fields, source api.Key, changed func(string) bool) (effects []st
 	if slices.ContainsFunc(places(f), func(at string) bool { return names(at + ".https.trust") }) && changed(ValueCA) {
 		effects = append(effects, "the next requests verify their pods with the new certificate")
 	}
+	if f.Has(fieldPageConfig) && source == ErrorPageOf(source.Namespace, f).Config {
+		effects = append(effects, "its next failures show the new error page")
+	}
 	return effects
 }
 
@@ -135,6 +138,9 @@ func sources(namespace string, f api.Fields) (keys []api.Key) {
 		if f.Has(path) {
 			keys = append(keys, secret.Key(namespace, f.String(path)))
 		}
+	}
+	if f.Has(fieldPageConfig) {
+		keys = append(keys, ErrorPageOf(namespace, f).Config)
 	}
 	return keys
 }

@@ -54,6 +54,10 @@ func TestRoutesInheritOptions(t *testing.T) {
 
 func TestInvalidOptionsAreRefused(t *testing.T) {
 	for spec, want := range map[string]string{
+		`errorPage: {file: a.html}`:                            "name the config",
+		`errorPage: {config: Pages!}`:                          "spec.errorPage.config",
+		`errorPage: pages`:                                     "a map with the fields config, file",
+		`errorPage: {config: pages}, tls: {passthrough: true}`: "remove errorPage",
 		`allow: []`:                                                      "the list is empty",
 		`allow: [office]`:                                                "neither an IP address nor a range",
 		`trustedProxies: ["::ffff:10.0.0.1"]`:                            "in the form of IPv6",

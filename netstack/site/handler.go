@@ -104,7 +104,11 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	}
 
 	setForwarded(r, from)
-	v := visit{site: s.Key, route: &route, client: from.client, caller: from.caller}
+	v := visit{site: s.Key, route: &route, client: from.client, caller: from.caller, errorPage: s.ErrorPage}
+	if s.Maintenance.Excludes(v.client) {
+		h.serveMaintenance(w, r, s, v)
+		return
+	}
 	if route.Options == nil {
 		h.serve(w, r, v)
 		return
@@ -123,7 +127,7 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		h.serve(w, r, v)
 	}
 	fromPod := from.caller != nil || h.cluster.Contains(from.client)
-	about := filter.Visit{Site: s.Name, Client: from.client, FromPod: fromPod, Began: began, Ask: ask}
+	about := filter.Visit{Site: s.Name, Client: from.client, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: s.ErrorPage}
 	h.filters.Serve(w, r, route.Options, about, pass)
 	limited := route.Options.RateLimit != nil && w.entry.Status == http.StatusTooManyRequests
 	if passed || limited { // a flood must neither raise an alarm, nor hide failures among its requests

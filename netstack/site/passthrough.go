@@ -87,6 +87,9 @@ func (h *handler) passThrough(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if o := v.route.Options; o != nil && len(o.Allow) > 0 && !o.Allow.Contains(v.client) {
 		return nil, errors.New("the client's address has no access")
 	}
+	if s.Maintenance.Excludes(v.client) {
+		return nil, errors.New("the site is down for maintenance")
+	}
 
 	pod, err := h.connect(hello.Context(), v)
 	if err != nil {

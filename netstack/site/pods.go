@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/netstack/site/internal/filter"
 	"starling.dev/starling/netstack/site/internal/forward"
 )
 
@@ -50,10 +52,11 @@ type pods struct {
 
 // visit is a request that has found its route.
 type visit struct {
-	site   api.Key
-	route  *Route
-	client netip.Addr // the visitor's address, which selects the pod of a service with affinity
-	caller *Caller    // nil unless the site is internal
+	site      api.Key
+	route     *Route
+	client    netip.Addr    // the visitor's address, which selects the pod of a service with affinity
+	caller    *Caller       // nil unless the site is internal
+	errorPage *routing.Page // may be nil
 }
 
 func (v visit) key() routeKey { return routeKey{v.site, v.route.Path} }
@@ -87,7 +90,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 		if status == http.StatusRequestEntityTooLarge {
 			p.recordFiltered(v, status)
 		}
-		forward.Refuse(w, r, "starling: "+reason, status)
+		filter.Fail(w, r, v.errorPage, status, reason)
 		return
 	}
 

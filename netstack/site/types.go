@@ -23,6 +23,10 @@ type Site struct {
 	TrustedProxies routing.Ranges `json:",omitempty"`
 	// CanonicalHost is the host to which the others redirect, or "".
 	CanonicalHost string `json:",omitempty"`
+	// ErrorPage is nil if the site's own failures are plain text.
+	ErrorPage *routing.Page `json:",omitempty"`
+	// Maintenance is nil while that is off.
+	Maintenance *routing.Maintenance `json:",omitempty"`
 }
 
 // Route sends requests whose path begins with Path to services.

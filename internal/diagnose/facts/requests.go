@@ -12,9 +12,10 @@ import (
 	"starling.dev/starling/netstack/site"
 )
 
-// checkRequests reports the routes whose pods fail.
+// checkRequests reports the routes whose pods fail. It skips the sites in maintenance, whose only visitors are at work on them.
 func (t *Traffic) checkRequests(context.Context) ([]finding.Finding, error) {
-	return traffic.SiteRules.Judge(t.requests(t.Proxy.Sites()...)...), nil
+	open := slices.DeleteFunc(slices.Clone(t.Proxy.Sites()), func(s site.Site) bool { return s.Maintenance != nil })
+	return traffic.SiteRules.Judge(t.requests(open...)...), nil
 }
 
 // describeRequests returns the evidence for `why`. It has counts, which change with each request.

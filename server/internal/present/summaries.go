@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )
@@ -73,6 +74,9 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 			summary.State = stateOfPods(summary, podFails[summary])
 		} else if s, ok := e.See(key); ok {
 			summary.State, summary.Urls = stateOf(s, summary, podFails[summary]), urls.Of(s.Object)
+			if summary.State == api.TargetReady && urls.anyClosed(summary.Urls) {
+				summary.State = site.PhaseMaintenance
+			}
 		}
 		list = append(list, summary)
 	}

@@ -29,6 +29,8 @@ type URLs struct {
 	machines []string
 	// byKey holds the URLs of sites, and of the services and deployments to which sites and pools lead.
 	byKey map[api.Key][]string
+	// closed holds the URLs of the sites in maintenance.
+	closed map[string]bool
 	// services holds those with URLs, by namespace.
 	services map[string][]exposedService
 }
@@ -47,7 +49,7 @@ func NewURLs(c *peer.Core, namespace string) *URLs {
 func (u *URLs) read() {
 	c := u.core
 	u.entrances, u.byKey, u.services = map[string][]netip.Addr{}, map[api.Key][]string{}, map[string][]exposedService{}
-	u.machines = []string{c.Self().Name}
+	u.closed, u.machines = map[string]bool{}, []string{c.Self().Name}
 	for _, m := range c.Members() {
 		if m.Alive && m.Name != c.Self().Name {
 			u.machines = append(u.machines, m.Name)
@@ -99,6 +101,11 @@ func (u *URLs) Of(o *lifecycle.Object) []string {
 	return append(links, others...)
 }
 
+// anyClosed reports whether a result of [URLs.Of] has the URL of a site in maintenance.
+func (u *URLs) anyClosed(urls []string) bool {
+	return slices.ContainsFunc(urls, func(url string) bool { return u.closed[url] })
+}
+
 func (s exposedService) selects(o *lifecycle.Object) bool {
 	for name, value := range s.labels { // the order has no effect
 		if o.Fields[api.Child("spec.labels", name)] != api.Str(value) {
@@ -126,6 +133,7 @@ func (u *URLs) addSite(o *lifecycle.Object) {
 			atRoot[key] = route.Path == "/"
 			for _, origin := range origins {
 				u.byKey[key] = append(u.byKey[key], origin+route.Path)
+				u.closed[origin+route.Path] = o.Fields.Bool(site.FieldMaintenance)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ import (
 var namingCommands = []string{
 	"alert", "analyze", "apply", "can", "cp", "delete", "deploy", "diff", "edit", "exec", "forward", "job", "logs", "plan",
 	"port-forward", "restart", "rm", "roll", "rollback", "run", "scale", "secret", "start", "stop", "switch", "undelete", "volume", "wait",
-	"compose", "container", "rollout", "service",
+	"compose", "container", "maintenance", "rollout", "service",
 }
 
 // listingCommands cover many objects unless one is named. They have -n and -A.

@@ -151,3 +151,11 @@ func (c *Completer) RollArgs(cmd *cobra.Command, args []string, begun string) ([
 	}
 	return startingWith(begun, []string{"0%", "10%", "50%", "100%", "abort", "pause"}), cobra.ShellCompDirectiveNoFileComp
 }
+
+// MaintenanceArgs completes the arguments of `peer maintenance`.
+func (c *Completer) MaintenanceArgs(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+	if len(args) != 1 {
+		return c.names(cmd, "Site", begun)
+	}
+	return startingWith(begun, []string{"off", "on"}), cobra.ShellCompDirectiveNoFileComp
+}

@@ -25,7 +25,7 @@ func askForConsent(w http.ResponseWriter, r *http.Request, f *routing.Forward, v
 
 	answer, err := v.Ask(w, question.WithContext(r.Context()))
 	if err != nil {
-		refuse(w, http.StatusServiceUnavailable, "the service for authentication does not answer")
+		Fail(w, r, v.ErrorPage, http.StatusServiceUnavailable, "the service for authentication does not answer")
 		return false
 	}
 	if answer.StatusCode >= http.StatusMultipleChoices {

@@ -30,6 +30,8 @@ type Visit struct {
 	Began   time.Time
 	// Ask sends a request to the service of forward authentication. Its response is for w.
 	Ask func(w http.ResponseWriter, r *http.Request) (*forward.Response, error)
+	// ErrorPage is that of the site, or nil.
+	ErrorPage *routing.Page
 }
 
 // Serve answers a request that [forward.Normalize] has prepared, or edits it and passes it to next.

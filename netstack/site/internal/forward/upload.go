@@ -86,12 +86,11 @@ func (u *upload) stop() {
 	defer u.reading.Unlock()
 }
 
-// Refuse answers a request that [Client.Send] has failed to pass on, like http.Error.
-func Refuse(w http.ResponseWriter, r *http.Request, text string, status int) {
+// SkipBody prepares the response to a request whose body may be left unread, as after a failure of [Client.Send].
+func SkipBody(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 {
 		closeAfterResponse(w, r)
 	}
-	http.Error(w, text, status)
 }
 
 // closeAfterResponse keeps the server for HTTP/1 from taking the rest of a body for the next request.

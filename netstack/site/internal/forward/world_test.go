@@ -46,9 +46,11 @@ func newProxy(t testing.TB, to Backend, timeout time.Duration) *proxy {
 		response, err := p.client.Send(w, r, to, timeout)
 		switch {
 		case errors.Is(err, ErrClient):
-			Refuse(w, r, err.Error(), http.StatusRequestTimeout)
+			SkipBody(w, r)
+			http.Error(w, err.Error(), http.StatusRequestTimeout)
 		case err != nil:
-			Refuse(w, r, err.Error(), http.StatusBadGateway)
+			SkipBody(w, r)
+			http.Error(w, err.Error(), http.StatusBadGateway)
 		case response.Relay() != nil:
 			panic(http.ErrAbortHandler)
 		}

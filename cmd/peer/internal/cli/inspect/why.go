@@ -3,14 +3,17 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/site"
 )
 
 // question holds the flags of `peer why`.
@@ -88,6 +91,11 @@ func (q question) explainWorst(ctx context.Context, c *command.Parts, namespace 
 		well := &apiv1.WhyResponse{Verdict: "converged", Sentence: cmp.Or(namespace, "the cluster") + " has no problems", View: got.GetView()}
 		if len(got.GetObjects()) == 0 {
 			well.Sentence = cmp.Or(namespace, "the cluster") + " has no objects"
+		}
+		for _, s := range got.GetObjects() {
+			if o := s.GetObject(); o.GetPhase() == site.PhaseMaintenance {
+				well.Sentence += fmt.Sprintf("; %s is in maintenance", client.KeyOf(o.GetKey()))
+			}
 		}
 		return c.Term.Show(well, q.output, well.GetSentence()+"\n")
 	}

@@ -1,0 +1,89 @@
+package site
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
+)
+
+// The fields of the switch for maintenance. They are no part of the spec, so neither an apply nor a rollback changes them.
+const (
+	FieldMaintenance = groupMaintenance + ".enabled"
+	FieldAdmit       = groupMaintenance + ".admit"
+	FieldRetryAfter  = groupMaintenance + ".retryAfter"
+)
+
+// PhaseMaintenance is the phase of a site while that switch is on.
+const PhaseMaintenance = "in maintenance"
+
+const (
+	groupMaintenance  = "lifecycle.maintenance"
+	defaultRetryAfter = 5 * time.Minute
+)
+
+var maintenanceFields = []api.Field{
+	{Path: FieldMaintenance, Type: api.TypeBool, Since: features.Projects,
+		Doc: "Whether visitors get 503 with the site's error page. With tls.passthrough, their connections are closed instead."},
+	{Path: FieldAdmit, Type: api.TypeStrings, Since: features.Projects,
+		Doc: "The addresses or ranges of the visitors that still reach the pods. The site's allow and auth apply to them as usual."},
+	{Path: FieldRetryAfter, Type: api.TypeDuration, Computed: "5m", Since: features.Projects,
+		Doc: "The time that the header Retry-After asks visitors to wait; 1s to 24h."},
+}
+
+var maintenanceGroup = api.Group{Path: groupMaintenance, Doc: "The switch for maintenance. `peer maintenance` writes it."}
+
+const inMaintenance = "InMaintenance"
+
+var maintenanceDoc = finding.Doc{
+	Code: inMaintenance, Means: "A person has switched the site to maintenance. Its missing pods and services are only notices then.",
+}
+
+// MaintenanceOf returns the maintenance of a site, or nil if that is off.
+func MaintenanceOf(f api.Fields) *routing.Maintenance {
+	if !f.Bool(FieldMaintenance) {
+		return nil
+	}
+	return &routing.Maintenance{Admit: Ranges(f, FieldAdmit), RetryAfter: cmp.Or(f.Duration(FieldRetryAfter), defaultRetryAfter)}
+}
+
+func maintenanceRules(f api.Fields, add api.Report) {
+	rangeRules(f, FieldAdmit, add)
+	add.DurationRange(f, FieldRetryAfter, time.Second, 24*time.Hour)
+}
+
+// phase implements [lifecycle.Explainer.Phase].
+func phase(of lifecycle.Subject) string {
+	if of.Object.Fields.Bool(FieldMaintenance) {
+		return PhaseMaintenance
+	}
+	return ""
+}
+
+// duringMaintenance returns the findings about a site's backends as they are, or else as notices after one about the maintenance.
+func duringMaintenance(o *lifecycle.Object, list []finding.Finding) []finding.Finding {
+	m := MaintenanceOf(o.Fields)
+	if m == nil {
+		return list
+	}
+
+	f := finding.Finding{
+		Code:     inMaintenance,
+		Sentence: fmt.Sprintf("%s is in maintenance, so visitors get 503", o.Key),
+		Remedy:   finding.Run("End it with %s.", fmt.Sprintf("peer maintenance %s off", o.Key)),
+	}
+	if len(m.Admit) > 0 {
+		f.Sentence += "; it admits " + finding.List(o.Fields.Strings(FieldAdmit))
+	}
+
+	list = append([]finding.Finding{f}, list...)
+	for i := range list {
+		list[i].Severity, list[i].Intended = finding.Notice, true
+	}
+	return list
+}
