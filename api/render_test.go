@@ -117,6 +117,8 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 		case n.Path == "spec.volumes.*", n.Path == "spec" && k.Name == "Volume": // most fields need others
 			f[path+".size"] = drawValue(t, api.Field{Type: api.TypeBytes})
 		case n.Path == "spec.containers.*.resources.reserve": // a reservation needs a higher limit
+		case n.Name == "postStart", n.Name == "preStop": // their size has a limit
+			f[path+".a.command"], f[path+".a.env.A"] = api.List("run"), api.Str(drawText().Draw(t, "variable"))
 		case n.Name == "ulimits":
 			f[path+".nofile"] = api.Str("10:20")
 		case n.Name == "sysctls":

@@ -52,6 +52,8 @@ func (s *service) convert() {
 	s.resources()
 	s.logging()
 	s.health()
+	s.hooks("post_start", "postStart", take(&s.in.PostStart))
+	s.hooks("pre_stop", "preStop", take(&s.in.PreStop))
 	s.restarts()
 	s.dependencies()
 	s.replicas()

@@ -142,6 +142,9 @@ type ContainerSpec struct {
 	ReservedCPU, ReservedMemory int64
 	// MaxRestarts limits the restarts after failures with RestartOnFailure; 0: no limit.
 	MaxRestarts uint32
+	// PostStart runs after each start, and Ensure waits for it. A failure counts as an exit. PreStop runs before the stop signal,
+	// within the grace.
+	PostStart, PreStop []Hook
 }
 
 // Mount binds a directory of the machine into a container.

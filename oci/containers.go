@@ -107,26 +107,30 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 		}
 		d.start = true
 	}
+	next.Stop, next.PreStop, next.Given = pod.Stop, spec.PreStop, givenTo(spec)
 	if d.start {
-		status, err := c.switchTo(ctx, *next, d.retire)
-		if status != nil {
-			status.Recycled = d.recycled
-		}
-		return status, err
+		err = c.switchTo(ctx, next, d.retire)
+	} else {
+		err = c.retire(ctx, d.retire)
 	}
-	if err := c.retire(ctx, d.retire); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if d.exited != nil {
-		status := statusOf(*next)
-		status.Exited, status.ExitCode, status.OverDisk, status.OOM = true, d.exited.Code, d.exited.Disk, d.exited.OOM
-		return status, nil
+		return exitedStatus(*next, d.exited), nil
 	}
-	next.Stop, next.Given = pod.Stop, givenTo(spec)
+
 	if next.Started.IsZero() {
 		next.Started = now()
 	}
-	return statusOf(*next), c.refresh(ctx, *next)
+	if err := c.refresh(ctx, *next); err != nil {
+		return nil, err
+	}
+	status, err := finishStart(ctx, c.Runtime, *next, policyOf(spec))
+	if status != nil {
+		status.Recycled = d.recycled
+	}
+	return status, err
 }
 
 // examine completes the records of generations. It settles those that have ended, and
@@ -179,24 +183,24 @@ func elsewhere(pid uint32, path string) bool {
 // switchTo stops the old generations, starts the new one, and only then removes the old
 // ones. The service gap is the time between the end of one process and the start of the
 // next.
-func (c *Containers) switchTo(ctx context.Context, next record, old []record) (*host.ContainerStatus, error) {
+func (c *Containers) switchTo(ctx context.Context, next *record, old []record) error {
 	for _, r := range old {
 		if err := c.stop(ctx, r); err != nil {
-			return nil, err
+			return err
 		}
 		if err := endProcesses(ctx, c.cfg, r); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if err := c.start(ctx, &next); err != nil {
-		return nil, errors.Join(err, c.discard(next))
+	if err := c.start(ctx, next); err != nil {
+		return errors.Join(err, c.discard(*next))
 	}
 	for _, r := range old {
 		if err := c.remove(ctx, r); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return statusOf(next), c.refresh(ctx, next)
+	return nil
 }
 
 // retire stops and removes generations that have no successor, sidecars last.
@@ -265,4 +269,10 @@ func statusOf(r record) *host.ContainerStatus {
 		StartedAt: r.Started,
 		Restarts:  r.Restarts,
 	}
+}
+
+func exitedStatus(r record, exit *exitLabel) *host.ContainerStatus {
+	status := statusOf(r)
+	status.Exited, status.ExitCode, status.OverDisk, status.OOM = true, exit.Code, exit.Disk, exit.OOM
+	return status
 }

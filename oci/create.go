@@ -68,6 +68,9 @@ func (c *Containers) create(
 		Failures:     d.failures,
 		Stop:         pod.Stop,
 		Given:        givenTo(spec),
+		PostStart:    spec.PostStart,
+		PostStartDue: len(spec.PostStart) > 0,
+		PreStop:      spec.PreStop,
 		Phase:        phaseCreated,
 	}
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
@@ -199,9 +202,11 @@ func (c *Containers) start(ctx context.Context, rec *record) error {
 
 // refresh records that a generation runs, with its reservation and its stop settings.
 func (r *Runtime) refresh(ctx context.Context, rec record) error {
+	all := rec.labels()
 	labels := map[string]string{
-		labelStop:    rec.labels()[labelStop],
-		labelGiven:   rec.labels()[labelGiven],
+		labelStop:    all[labelStop],
+		labelPreStop: all[labelPreStop],
+		labelGiven:   all[labelGiven],
 		labelStarted: rec.Started.UTC().Format(time.RFC3339Nano),
 	}
 	return r.setLabels(ctx, rec.ID, labels)

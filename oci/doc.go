@@ -30,6 +30,10 @@
 // itself are not reported. After a restart of the peer an exit may be reported again, but
 // it is never lost.
 //
+// # Hooks
+//
+// Commands run in a container after its start and before its stop signal (hooks.go). Labels hold them, since a stop has no spec.
+//
 // # Shims
 //
 // Containers share a few shims if [Config.ShimGroup] allows it (shimgroup.go). One that hangs is killed (shimwatch.go). No exit

@@ -59,6 +59,11 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 	if err != nil {
 		return 0, err
 	}
+	return execIn(inside, r, task, "exec-"+strings.ToLower(rand.Text()), container, e)
+}
+
+// execIn is like [Runtime.Exec] for a container's task, in which no other process may have the ID. The context has the namespace.
+func execIn(inside context.Context, r *Runtime, task containerd.Task, id, container string, e ExecSpec) (uint32, error) {
 	spec, err := task.Spec(inside)
 	if err == nil {
 		spec.Process.Env, err = datadir.Expand(spec.Process.Env, spec.Annotations[envFileAnnotation])
@@ -76,7 +81,7 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 		return 0, r.execFailure(container, e, err)
 	}
 	stdin := newStdin(e.Stdin)
-	process, err := task.Exec(inside, "exec-"+strings.ToLower(rand.Text()), processSpec(spec.Process, e), execIO(e, stdin, pipes))
+	process, err := task.Exec(inside, id, processSpec(spec.Process, e), execIO(e, stdin, pipes))
 	if err != nil {
 		return 0, r.execFailure(container, e, err)
 	}

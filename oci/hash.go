@@ -36,7 +36,8 @@ type hashed struct {
 	Logs      int64             `json:"logs,omitempty"`
 	Isolation host.Isolation    `json:"isolation,omitzero"`
 
-	SkipEntrypoint bool `json:"skipEntrypoint,omitempty"`
+	SkipEntrypoint bool        `json:"skipEntrypoint,omitempty"`
+	PostStart      []host.Hook `json:"postStart,omitempty"`
 }
 
 type hashedMount struct {
@@ -56,7 +57,7 @@ func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env, EnvFile: spec.EnvFile,
 		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory, Disk: spec.Disk,
 		Procs: spec.Processes, Runtime: spec.Runtime, Logs: spec.Logs, Isolation: spec.Isolation,
-		SkipEntrypoint: spec.SkipEntrypoint,
+		SkipEntrypoint: spec.SkipEntrypoint, PostStart: spec.PostStart,
 	}
 	if h.Image == "" {
 		h.Image = spec.Image

@@ -38,6 +38,11 @@ const (
 	labelSuspended  = "starling.dev/suspended"  // JSON of suspendedLabel, set from before it is suspended until it runs again
 	labelShim       = "starling.dev/shim"       // the group whose shim it shares, if any
 	labelFirstPID   = "starling.dev/first-pid"  // decimal, set when it is first suspended
+
+	labelPostStart    = "starling.dev/post-start"     // JSON of a list of host.Hook, if it has any
+	labelPostStartDue = "starling.dev/post-start-due" // set until those have succeeded
+	labelPreStop      = "starling.dev/pre-stop"       // like labelPostStart; removed once they have run for its last stop
+	labelPreStopBegan = "starling.dev/pre-stop-began" // a duration, see record.PreStopBegan
 )
 
 // phase is the state of a generation's task.
@@ -77,6 +82,10 @@ type record struct {
 	Suspended    *suspendedLabel
 	// FirstPID stays in the status of a container that has been suspended, so that a resumption is no change to the cluster.
 	FirstPID uint32
+
+	PostStart, PreStop []host.Hook
+	PostStartDue       bool
+	PreStopBegan       time.Duration // the [BootTime] at which its grace began with a hook, or 0
 
 	Phase phase
 	PID   uint32
@@ -123,7 +132,7 @@ func (g givenLabel) reservation() lifecycle.Reservation {
 func (r record) labels() map[string]string {
 	stop, _ := json.Marshal(stopLabel{r.Stop.Signal, r.Stop.Grace.String(), r.Stop.Last})
 	given, _ := json.Marshal(r.Given)
-	return map[string]string{
+	labels := map[string]string{
 		labelPod:        r.PodID,
 		labelNamespace:  r.PodNamespace,
 		labelPodName:    r.PodName,
@@ -137,6 +146,17 @@ func (r record) labels() map[string]string {
 		labelStop:       string(stop),
 		labelGiven:      string(given),
 	}
+
+	for label, hooks := range map[string][]host.Hook{labelPostStart: r.PostStart, labelPreStop: r.PreStop} {
+		if len(hooks) > 0 {
+			text, _ := json.Marshal(hooks)
+			labels[label] = string(text)
+		}
+	}
+	if r.PostStartDue {
+		labels[labelPostStartDue] = "true"
+	}
+	return labels
 }
 
 // parseRecord parses a container's labels. ok is false if the container is not one of ours.
@@ -183,6 +203,11 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 	}
 	firstPID, _ := strconv.ParseUint(labels[labelFirstPID], 10, 32)
 	r.FirstPID = uint32(firstPID)
+
+	_ = json.Unmarshal([]byte(labels[labelPostStart]), &r.PostStart) // most have none
+	_ = json.Unmarshal([]byte(labels[labelPreStop]), &r.PreStop)
+	r.PostStartDue = labels[labelPostStartDue] != ""
+	r.PreStopBegan, _ = time.ParseDuration(labels[labelPreStopBegan])
 	return r, true
 }
 

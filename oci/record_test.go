@@ -65,6 +65,8 @@ func TestSpecHashIsStable(t *testing.T) {
 		"spec.Role", "spec.Restart", "spec.MaxRestarts", "spec.Ports", "spec.ReservedCPU", "spec.ReservedMemory",
 		"spec.Mounts.FromImage", "spec.Mounts.File", "spec.Mounts.Exact", // released hashes lack them
 		"spec.Mounts.Foreign", "spec.Mounts.NoExec", // a share with other options has another source
+		"spec.PreStop", "spec.PreStop.Name", "spec.PreStop.Command", "spec.PreStop.User", "spec.PreStop.WorkDir", "spec.PreStop.Env",
+		"spec.PreStop.Timeout",
 	}
 	var varied []string
 	check := func(field string, change func()) {

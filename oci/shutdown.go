@@ -97,7 +97,7 @@ func (p ShutdownPlan) end(ctx context.Context, r *Runtime, rec record) error {
 
 	task, err := r.task(ctx, rec.ID)
 	if err == nil {
-		err = endTask(ctx, task, &rec)
+		err = endTask(ctx, r, task, &rec)
 	}
 	if errdefs.IsNotFound(err) {
 		return nil

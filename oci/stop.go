@@ -16,7 +16,7 @@ import (
 	"github.com/moby/sys/signal"
 )
 
-// stop ends a generation's processes. It sends the stop signal, waits for the grace period,
+// stop ends a generation's processes. It runs the hooks, sends the stop signal, waits for the grace period,
 // and then sends SIGKILL to all of them. It first records that the peer caused the exit, so
 // that no peer, not even the next one, takes it for the container's own.
 func (r *Runtime) stop(ctx context.Context, rec record) error {
@@ -33,6 +33,7 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 	if err := r.setLabels(ctx, rec.ID, map[string]string{labelStopping: "true"}); err != nil {
 		return err
 	}
+	rec.Stopping = true
 	task, err := r.task(ctx, rec.ID)
 	if errdefs.IsNotFound(err) {
 		return nil
@@ -40,7 +41,7 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 	if err != nil {
 		return fmt.Errorf("stop container %s: %w", rec.ID, err)
 	}
-	if err := endTask(ctx, task, &rec); err != nil {
+	if err := endTask(ctx, r, task, &rec); err != nil {
 		return errors.Join(fmt.Errorf("stop container %s: %w", rec.ID, err), noteSignal(ctx, r, rec))
 	}
 	r.overruns.note(rec)
@@ -78,7 +79,7 @@ func (r *Runtime) drain(ctx context.Context, rec record) error {
 // await runs a wait for open requests, which may be nil. All such waits of a container share one grace, also across attempts,
 // since a grace may be longer than any attempt.
 func (r *Runtime) await(ctx context.Context, rec record, wait func(ctx context.Context, podID string)) error {
-	if wait == nil || rec.Signalled != 0 {
+	if wait == nil || rec.Signalled != 0 || rec.PreStopBegan != 0 {
 		return nil
 	}
 
@@ -96,9 +97,9 @@ func (r *Runtime) await(ctx context.Context, rec record, wait func(ctx context.C
 	return nil
 }
 
-// endTask sends the stop signal, waits, and then kills the task. It kills a task that was
+// endTask runs the hooks, sends the stop signal, waits, and then kills the task. It kills a task that was
 // never started at once, because there is no program that could handle a signal. It sets rec.Signalled and rec.Overran.
-func endTask(ctx context.Context, task containerd.Task, rec *record) error {
+func endTask(ctx context.Context, r *Runtime, task containerd.Task, rec *record) error {
 	ended, err := task.Wait(ctx)
 	if err != nil {
 		return err
@@ -106,6 +107,10 @@ func endTask(ctx context.Context, task containerd.Task, rec *record) error {
 	grace := time.Duration(0)
 	if rec.Phase == phaseRunning && rec.Stop.Grace > 0 {
 		if rec.Signalled == 0 { // many programs take a second signal as the order to quit at once
+			if err := runPreStop(ctx, r, task, rec); err != nil {
+				return err
+			}
+
 			sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime) // a cancelled call may still deliver it
 			defer cancel()
 			if err := kill(sending, task, stopSignal(cmp.Or(rec.Stop.Signal, rec.ImageSignal)), false); err != nil {
@@ -113,7 +118,7 @@ func endTask(ctx context.Context, task containerd.Task, rec *record) error {
 			}
 			rec.Signalled = BootTime()
 		}
-		grace = rec.Signalled + rec.Stop.Grace - BootTime()
+		grace = graceEnd(*rec) - BootTime()
 	}
 	patience := time.NewTimer(grace)
 	defer patience.Stop()

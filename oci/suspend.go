@@ -187,7 +187,7 @@ func (s Suspender) dropTask(ctx context.Context, rec record) error {
 	if rec.Phase != phaseStopped {
 		task, err := s.r.task(ctx, rec.ID)
 		if err == nil {
-			err = endTask(ctx, task, &rec)
+			err = endTask(ctx, s.r, task, &rec)
 		}
 		if err != nil && !errdefs.IsNotFound(err) {
 			return fmt.Errorf("stop container %s: %w", rec.ID, err)
@@ -203,6 +203,7 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 	}
 
 	// A start that is cancelled halfway can leave a shim behind.
+	hooking := ctx
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resumeTime)
 	defer cancel()
 	began := now()
@@ -223,6 +224,13 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 	}
 	if err == nil {
 		err = task.Start(ctx)
+	}
+	if err == nil && len(rec.PostStart) > 0 {
+		err = runPostStart(hooking, s.r, task, *rec)
+		if hooking.Err() != nil {
+			return hooking.Err() // it is still suspended, so the next attempt begins again
+		}
+		ctx = hooking // the hooks may have outlasted resumeTime
 	}
 	if err != nil {
 		return errors.Join(startFailure(*rec, err), s.r.setLabels(ctx, rec.ID, map[string]string{labelStopping: "true"}))

@@ -98,7 +98,7 @@ func (r *Runtime) cut(ctx context.Context, rec record) error {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
 	}
 	rec.Stop.Grace = 0
-	if err := endTask(ctx, task, &rec); err != nil {
+	if err := endTask(ctx, r, task, &rec); err != nil {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
 	}
 	return r.deleteTask(ctx, rec)

@@ -39,7 +39,7 @@ var containerSpecReads = []string{
 	"spec.containers.*.env", "spec.containers.*.workdir", "spec.containers.*.user", "spec.containers.*.groups",
 	"spec.containers.*.ports", fieldImagePort, "spec.containers.*.resources", "spec.containers.*.ulimits",
 	"spec.containers.*.mounts", "spec.containers.*.devices", fieldCDI, "spec.containers.*.security", fieldDefaults,
-	"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin",
+	"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin", groupPostStart, groupPreStop,
 	"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
 	"spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts", FieldMachineNames, FieldAccess,
 	"spec.restart", fieldMaxRestarts, "spec.stop", "spec.runtime", "spec.onLoss", "spec.parent.id", FieldTicket, FieldOneOff,

@@ -208,6 +208,11 @@ func awaitsOldContainers(s *lifecycle.Scene, of lifecycle.Subject, step lifecycl
 	if step.Step != "container" || fields.PodSpec(o.Fields).Stop().Grace() <= slowStop || !fields.PodStatus(step.Result.Outputs).Running() {
 		return false
 	}
+	for _, c := range containersOf(o.Fields).All() {
+		if c.PostStart().Len() > 0 { // the step may as well wait for a hook of the new ones
+			return false
+		}
+	}
 	if step.Result.Failures > 0 { // an attempt ends before a long grace does
 		code, _ := s.LastFailure(o.Key, step.Step)
 		return code == api.TimedOut

@@ -119,8 +119,8 @@ var podFields = []api.Field{
 	{Path: "spec.stop.signal", Type: api.TypeString, Computed: "the image's STOPSIGNAL, or SIGTERM",
 		Doc: "The signal that asks a container to exit."},
 	{Path: "spec.stop.grace", Type: api.TypeDuration, Default: `"10s"`,
-		Doc: "How long a container may take to exit before it is killed. Before its stop signal, the open requests of sites get " +
-			"as long again."},
+		Doc: "How long a container may take to exit before it is killed, including its preStop hooks. Before those, the open " +
+			"requests of sites get as long again."},
 	{Path: "spec.onLoss", Type: api.TypeString, Enum: []string{LossReplace, LossWait, LossFailover},
 		Computed: "replace, or wait for a pod with volumes",
 		Doc: "What happens when the pod's machine is silent. With replace, the pod runs elsewhere after its grace. With wait, it waits until the machine is back or a person decides. " +

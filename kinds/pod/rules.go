@@ -39,6 +39,7 @@ func CheckSpec(f api.Fields, add api.Report) {
 	}
 	for _, name := range containers {
 		containerRules(f, api.Child("spec.containers", name), add)
+		hookRules(f, name, add)
 	}
 	for _, name := range f.Keys("spec.volumes") {
 		volume.Check(f, api.Child("spec.volumes", name), add)
@@ -87,12 +88,7 @@ func containerRules(f api.Fields, at string, add api.Report) {
 	if f.Has(at+".command") && len(f.Strings(at+".command")) == 0 {
 		add(at+".command", "the list is empty; leave it out to run the image's own entrypoint")
 	}
-	if s := f.String(at + ".workdir"); f.Has(at+".workdir") && !path.IsAbs(s) {
-		add(at+".workdir", "%q is not an absolute path", s)
-	}
-	if s := f.String(at + ".user"); f.Has(at+".user") && !userPattern().MatchString(s) {
-		add(at+".user", "%q is not a user; write USER or USER:GROUP, by name or number", s)
-	}
+	processRules(f, at, add)
 	if err := api.CheckName(f.String(at + ".imagePort")); f.Has(at+".imagePort") && err != nil {
 		add(at+".imagePort", "%v", err)
 	}

@@ -59,6 +59,7 @@ func containerSpec(spec fields.PodSpec, name, digest string) host.ContainerSpec 
 		ReservedCPU: reserved.CPU(), ReservedMemory: reserved.Memory(),
 		Env: map[string]string{}, Ports: map[string]uint16{},
 	}
+	s.PostStart, s.PreStop = hooksOf(c)
 
 	for variable, text := range c.Env().All() {
 		if len(references(text)) == 0 {

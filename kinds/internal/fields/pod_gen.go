@@ -139,6 +139,12 @@ func (v PodSpecContainer) HasCDI() bool            { return v.flat.Has(v.at + ".
 func (v PodSpecContainer) LoopbackPorts() Map[int64] {
 	return Map[int64]{v.flat, v.at + ".loopbackPorts", api.Fields.Int}
 }
+func (v PodSpecContainer) PostStart() Map[PodSpecContainerPostStartEntry] {
+	return Map[PodSpecContainerPostStartEntry]{v.flat, v.at + ".postStart", newPodSpecContainerPostStartEntry}
+}
+func (v PodSpecContainer) PreStop() Map[PodSpecContainerPreStopEntry] {
+	return Map[PodSpecContainerPreStopEntry]{v.flat, v.at + ".preStop", newPodSpecContainerPreStopEntry}
+}
 
 // PodSpecContainerResources reads spec.containers.*.resources.
 type PodSpecContainerResources struct {
@@ -281,6 +287,54 @@ func (v PodSpecContainerSecurity) Privileged() bool    { return v.flat.Bool(v.at
 func (v PodSpecContainerSecurity) HasPrivileged() bool { return v.flat.Has(v.at + ".privileged") }
 func (v PodSpecContainerSecurity) NoNetwork() bool     { return v.flat.Bool(v.at + ".noNetwork") }
 func (v PodSpecContainerSecurity) HasNoNetwork() bool  { return v.flat.Has(v.at + ".noNetwork") }
+
+// PodSpecContainerPostStartEntry reads spec.containers.*.postStart.*.
+type PodSpecContainerPostStartEntry struct {
+	flat api.Fields
+	at   string
+}
+
+func newPodSpecContainerPostStartEntry(flat api.Fields, at string) PodSpecContainerPostStartEntry {
+	return PodSpecContainerPostStartEntry{flat, at}
+}
+
+func (v PodSpecContainerPostStartEntry) Command() []string { return v.flat.Strings(v.at + ".command") }
+func (v PodSpecContainerPostStartEntry) HasCommand() bool  { return v.flat.Has(v.at + ".command") }
+func (v PodSpecContainerPostStartEntry) User() string      { return v.flat.String(v.at + ".user") }
+func (v PodSpecContainerPostStartEntry) HasUser() bool     { return v.flat.Has(v.at + ".user") }
+func (v PodSpecContainerPostStartEntry) Workdir() string   { return v.flat.String(v.at + ".workdir") }
+func (v PodSpecContainerPostStartEntry) HasWorkdir() bool  { return v.flat.Has(v.at + ".workdir") }
+func (v PodSpecContainerPostStartEntry) Env() Map[string] {
+	return Map[string]{v.flat, v.at + ".env", api.Fields.String}
+}
+func (v PodSpecContainerPostStartEntry) Timeout() time.Duration {
+	return v.flat.Duration(v.at + ".timeout")
+}
+func (v PodSpecContainerPostStartEntry) HasTimeout() bool { return v.flat.Has(v.at + ".timeout") }
+
+// PodSpecContainerPreStopEntry reads spec.containers.*.preStop.*.
+type PodSpecContainerPreStopEntry struct {
+	flat api.Fields
+	at   string
+}
+
+func newPodSpecContainerPreStopEntry(flat api.Fields, at string) PodSpecContainerPreStopEntry {
+	return PodSpecContainerPreStopEntry{flat, at}
+}
+
+func (v PodSpecContainerPreStopEntry) Command() []string { return v.flat.Strings(v.at + ".command") }
+func (v PodSpecContainerPreStopEntry) HasCommand() bool  { return v.flat.Has(v.at + ".command") }
+func (v PodSpecContainerPreStopEntry) User() string      { return v.flat.String(v.at + ".user") }
+func (v PodSpecContainerPreStopEntry) HasUser() bool     { return v.flat.Has(v.at + ".user") }
+func (v PodSpecContainerPreStopEntry) Workdir() string   { return v.flat.String(v.at + ".workdir") }
+func (v PodSpecContainerPreStopEntry) HasWorkdir() bool  { return v.flat.Has(v.at + ".workdir") }
+func (v PodSpecContainerPreStopEntry) Env() Map[string] {
+	return Map[string]{v.flat, v.at + ".env", api.Fields.String}
+}
+func (v PodSpecContainerPreStopEntry) Timeout() time.Duration {
+	return v.flat.Duration(v.at + ".timeout")
+}
+func (v PodSpecContainerPreStopEntry) HasTimeout() bool { return v.flat.Has(v.at + ".timeout") }
 
 // PodSpecStop reads spec.stop.
 type PodSpecStop api.Fields

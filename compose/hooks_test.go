@@ -1,0 +1,21 @@
+package compose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestHooksKeepTheirOrderAndSettings(t *testing.T) {
+	const at = "Deployment/a " + app
+	p := converts(t, `a: {image: a, pre_stop: [{command: [flush, now], privileged: true}],
+  post_start: [{command: "chown -R 1 /data", user: root}, {command: warm, working_dir: /srv, environment: {A: "1", B: ""}}]}`,
+		map[string]string{
+			at + "postStart.hook-01.command": `["chown","-R","1","/data"]`, at + "postStart.hook-01.user": `"root"`,
+			at + "postStart.hook-02.workdir": `"/srv"`, at + "postStart.hook-02.env.A": `"1"`, at + "postStart.hook-02.env.B": `""`,
+			at + "preStop.hook-01.command": `["flush","now"]`,
+		})
+	if omitted := fmt.Sprint(p.Omitted); len(p.Omitted) != 1 || !strings.Contains(omitted, "pre_stop.privileged") {
+		t.Errorf("it omits %s, want only pre_stop.privileged", omitted)
+	}
+}

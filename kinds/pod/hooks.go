@@ -1,0 +1,126 @@
+package pod
+
+import (
+	"cmp"
+	"encoding/json"
+	"iter"
+	"path"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/fields"
+)
+
+const (
+	groupPostStart = "spec.containers.*.postStart"
+	groupPreStop   = "spec.containers.*.preStop"
+
+	postStartTimeout = time.Minute
+	// maxHooks limits the hooks of one container and moment, in bytes of JSON. They must fit into a label of containerd.
+	maxHooks = 4000
+)
+
+var hookFields = slices.Concat(fieldsOfHook(groupPostStart+".*", "1m"), fieldsOfHook(groupPreStop+".*", "the rest of stop.grace"))
+
+func fieldsOfHook(at, timeout string) []api.Field {
+	return []api.Field{
+		{Path: at + ".command", Type: api.TypeStrings, Required: true, Since: features.Projects,
+			Doc: "The program and its arguments. No shell reads them."},
+		{Path: at + ".user", Type: api.TypeString, Since: features.Projects,
+			Doc: "The user that runs the command, as USER or USER:GROUP. By default, the container's."},
+		{Path: at + ".workdir", Type: api.TypeString, Since: features.Projects,
+			Doc: "The working directory of the command. By default, the container's."},
+		{Path: at + ".env.*", Type: api.TypeString, Since: features.Projects,
+			Doc: "The value of one variable, as plain text."},
+		{Path: at + ".timeout", Type: api.TypeDuration, Computed: timeout, Since: features.Projects,
+			Doc: "How long the command may run. It is then killed, and has failed."},
+	}
+}
+
+var hookGroups = slices.Concat(
+	groupsOfHooks(groupPostStart, "Commands that run in the container after each start, also after a sleep, in the order of their "+
+		"names. The pod is not ready, and its probes don't begin, until all have succeeded. If one fails, the container is stopped, "+
+		"and counts as crashed. All run again if an edit or a restart of the peer interrupts one. A change restarts the container."),
+	groupsOfHooks(groupPreStop, "Commands that run in the container before its stop signal, also before a sleep, in the order of "+
+		"their names. They count against stop.grace, of which they leave the program 2s, or half if that is less. If one fails, the "+
+		"signal follows at once. They don't run if the container exits by itself or is killed. All run again if an edit or a restart "+
+		"of the peer interrupts one. A change restarts nothing."),
+)
+
+func groupsOfHooks(at, doc string) []api.Group {
+	return []api.Group{
+		{Path: at, Doc: doc},
+		{Path: at + ".*", Key: api.KeyName, Doc: "One hook. Its output goes to the container's log, except with runsc and kata."},
+		{Path: at + ".*.env", Doc: "Variables beside those of the container, by name."},
+		{Path: at + ".*.env.*", Key: api.KeyEnv},
+	}
+}
+
+// hookView is one hook of either moment in a spec.
+type hookView interface {
+	Command() []string
+	User() string
+	Workdir() string
+	Env() fields.Map[string]
+	Timeout() time.Duration
+}
+
+// hooksOf returns the hooks of a container for the runtime, in their order.
+func hooksOf(c containerView) (postStart, preStop []host.Hook) {
+	return convertHooks(c.PostStart().All(), postStartTimeout), convertHooks(c.PreStop().All(), maxGrace)
+}
+
+func convertHooks[V hookView](all iter.Seq2[string, V], timeout time.Duration) (list []host.Hook) {
+	for name, h := range all {
+		hook := host.Hook{Name: name, Command: h.Command(), User: h.User(), WorkDir: h.Workdir(), Timeout: cmp.Or(h.Timeout(), timeout)}
+		for variable, value := range h.Env().All() {
+			hook.Env = append(hook.Env, variable+"="+value)
+		}
+		list = append(list, hook)
+	}
+	return list
+}
+
+// hookRules checks the hooks of a container.
+func hookRules(f api.Fields, container string, add api.Report) {
+	at := containerPath(container)
+	postStart, preStop := hooksOf(containersOf(f).Get(container))
+	if stop := fields.PodSpec(f).Stop(); len(preStop) > 0 && stop.HasGrace() && stop.Grace() == 0 {
+		add(at+".preStop", "hooks run within spec.stop.grace, which is 0s; raise it")
+	}
+
+	momentRules(f, at+".postStart", postStart, add)
+	momentRules(f, at+".preStop", preStop, add)
+}
+
+// momentRules checks the hooks below a path.
+func momentRules(f api.Fields, group string, hooks []host.Hook, add api.Report) {
+	if text, _ := json.Marshal(hooks); len(text) > maxHooks { // strings and numbers marshal
+		add(group, "the hooks have %d bytes, and may have %d; mount a script from a config instead", len(text), maxHooks)
+	}
+
+	for _, h := range hooks {
+		at := api.Child(group, h.Name)
+		if f.Has(at+".command") && len(h.Command) == 0 {
+			add(at+".command", "the list is empty; write the command and its arguments")
+		}
+		if slices.ContainsFunc(slices.Concat(h.Command, h.Env), func(text string) bool { return len(references(text)) > 0 }) {
+			add(at, "references work only in the env of the container, whose variables the hook has too")
+		}
+		processRules(f, at, add)
+		add.DurationRange(f, at+".timeout", time.Second, maxGrace)
+	}
+}
+
+// processRules checks the user and the working directory of a container or a hook.
+func processRules(f api.Fields, at string, add api.Report) {
+	if s := f.String(at + ".workdir"); f.Has(at+".workdir") && !path.IsAbs(s) {
+		add(at+".workdir", "%q is not an absolute path", s)
+	}
+	if s := f.String(at + ".user"); f.Has(at+".user") && !userPattern().MatchString(s) {
+		add(at+".user", "%q is not a user; write USER or USER:GROUP, by name or number", s)
+	}
+}

@@ -1,0 +1,50 @@
+package pod
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/fields"
+)
+
+func TestHooksReachTheRuntimeInTheOrderOfTheirNames(t *testing.T) {
+	const at = "spec.containers.app."
+	spec := containerSpec(fields.PodSpec{
+		at + "postStart.b.command": api.List("second"), at + "postStart.b.timeout": `"5s"`, at + "postStart.b.env.A": `"1"`,
+		at + "postStart.a.command": api.List("first"), at + "postStart.a.user": `"root"`, at + "postStart.a.workdir": `"/srv"`,
+		at + "preStop.c.command": api.List("last"),
+	}, "app", "")
+
+	want := []host.Hook{
+		{Name: "a", Command: []string{"first"}, User: "root", WorkDir: "/srv", Timeout: time.Minute},
+		{Name: "b", Command: []string{"second"}, Env: []string{"A=1"}, Timeout: 5 * time.Second},
+		{Name: "c", Command: []string{"last"}, Timeout: maxGrace},
+	}
+	if !reflect.DeepEqual(spec.PostStart, want[:2]) || !reflect.DeepEqual(spec.PreStop, want[2:]) {
+		t.Errorf("got %+v and %+v, want %+v", spec.PostStart, spec.PreStop, want)
+	}
+}
+
+func TestMistakesInAHookGetARemedy(t *testing.T) {
+	const start, stop = "spec.containers.app.postStart.a.", "spec.containers.app.preStop.a."
+	for want, f := range map[string]api.Fields{
+		"the list is empty":    {start + "command": "[]"},
+		"which is 0s":          {stop + "command": api.List("x"), "spec.stop.grace": `"0s"`},
+		"mount a script":       {stop + "command": api.List(strings.Repeat("&", maxHooks/5))},
+		"references work only": {start + "env.A": api.Str("${secret/db:password}")},
+		"not an absolute path": {stop + "workdir": `"srv"`},
+		"is not a user":        {start + "user": `"a b"`},
+		"1s":                   {start + "timeout": `"0s"`},
+	} {
+		said := ""
+		CheckSpec(f, func(_, format string, args ...any) { said += fmt.Sprintf(format, args...) })
+		if !strings.Contains(said, want) {
+			t.Errorf("%v: got %q, want %q", f, said, want)
+		}
+	}
+}
