@@ -49,6 +49,16 @@ func drainAll(startTime time.Duration) script {
 	return append(script{gather}, drain()...)
 }
 
+// withVolume gives solo a volume before an event, so that it has no additional pod. Each event needs its own name for the volume,
+// since an earlier one may be on another machine.
+func withVolume(name string, event script) script {
+	mount := func(ctx context.Context, t *trial) error {
+		t.shop.spec.Apps["solo"].Volume = name
+		return t.shop.gather(ctx, "solo", t.machine)
+	}
+	return append(script{mount}, event...)
+}
+
 // endPeer ends a peer for some time. Its containers keep running.
 func endPeer(how func(*lab.Lab, int) error, away time.Duration) script {
 	end := func(_ context.Context, t *trial) error { return how(t.shop.lab, t.machine) }

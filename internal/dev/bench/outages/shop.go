@@ -120,6 +120,7 @@ func (s *Shop) converge(ctx context.Context) error {
 func (s *Shop) arrange(ctx context.Context) error {
 	s.spec.Copied = true // only now, so that the first copy has the table
 	s.spec.Apps["app"].Start = 0
+	s.spec.Apps["solo"].Volume = ""
 	if err := s.apply(ctx); err != nil {
 		return err
 	}

@@ -32,6 +32,7 @@ type application struct {
 	Public   bool          // it has a site
 	Machine  int           // that all its pods need, or 0
 	Start    time.Duration // until it opens its port
+	Volume   string        // the name of its volume, or ""
 }
 
 func newSpec(layout Layout) (spec, error) {
