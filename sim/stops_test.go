@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
@@ -162,34 +163,40 @@ func TestAWaitingStopIsExplainedServesAndEnds(t *testing.T) {
 	}
 }
 
-func TestARestartKeepsAPodInItsServicesUntilItLeaves(t *testing.T) {
-	s := newScenario(t, 2, workload("Pod", "app", `containers: {app: {image: "localhost/hello:1", ports: {http: 80}}}`))
-	home, key := s.hosts()[0], keyOf(t, "pod/app")
-	serves := func() bool {
-		seen, _ := s.other(home).core.See(key)
-		return pod.Entry(seen.Object, seen.Kind.Graph).Outdated
-	}
+func TestARestartOrAMoveKeepsAPodInItsServicesUntilItLeaves(t *testing.T) {
+	key := keyOf(t, "pod/app")
+	for name, edit := range map[string]func(home *machine) peer.Edit{
+		"a restart": func(*machine) peer.Edit { return patchOf(key, "spec.containers.app.env.V", api.Str("two")) },
+		"a move":    drainOf,
+	} {
+		s := newScenario(t, 2, workload("Pod", "app", `containers: {app: {image: "localhost/hello:1", ports: {http: 80}}}`))
+		home := s.hosts()[0]
+		entry := func() service.Pod {
+			seen, _ := s.other(home).core.See(key)
+			return pod.Entry(seen.Object, seen.Kind.Graph)
+		}
 
-	s.people.write(home, "edit", patchOf(key, "spec.containers.app.env.V", api.Str("two")))
-	var restart *action
-	for end := s.now + time.Minute; restart == nil && s.now < end; s.runFor(time.Millisecond) {
-		for _, a := range home.actions { // the order has no effect
-			if a.Step.Name == "container" {
-				restart, a.over = a, true // it waits for a download
+		s.people.write(home, "edit", edit(home))
+		var stop *action
+		for end := s.now + time.Minute; stop == nil && s.now < end; s.runFor(time.Millisecond) {
+			for _, a := range home.actions { // the order has no effect
+				if a.Step.Name == "container" {
+					stop, a.over = a, true // it waits for a download
+				}
 			}
 		}
-	}
-	if restart == nil {
-		t.Fatal("the pod does not restart")
-	}
+		if stop == nil {
+			t.Fatalf("%s: the pod does not stop", name)
+		}
 
-	s.runFor(5 * time.Second)
-	if !serves() {
-		t.Error("the pod has left its services while its stop waits")
-	}
-	home.post(engine.Leaving{ID: restart.Inputs.ID})
-	s.runFor(200 * time.Millisecond)
-	if serves() {
-		t.Error("the pod is still in its services at its stop signal")
+		s.runFor(5 * time.Second)
+		if !entry().Outdated {
+			t.Errorf("%s: the pod has left its services while its stop waits", name)
+		}
+		home.post(engine.Leaving{ID: stop.Inputs.ID})
+		s.runFor(200 * time.Millisecond)
+		if p := entry(); p.Outdated || !p.Wanted || p.Down {
+			t.Errorf("%s: at its stop signal, the pod is outdated: %t, wanted: %t, down: %t; want only wanted", name, p.Outdated, p.Wanted, p.Down)
+		}
 	}
 }

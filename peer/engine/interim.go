@@ -41,9 +41,15 @@ func (Leaving) Event() {}
 
 func (e *runner) leaving(l Leaving) {
 	for _, id := range turn.SortedKeys(e.actions) {
-		if a := e.actions[id]; a.objectID == l.ID && runsContainers(a.t, a.step) {
-			a.leaving = true
-			e.table.mark(a.t.ref)
+		a := e.actions[id]
+		if a.objectID != l.ID || !runsContainers(a.t, a.step) {
+			continue
+		}
+
+		a.leaving = true
+		e.table.mark(a.t.ref)
+		if a.undo && !a.stray && a.t.snap() != nil && a.t.snap().ID == l.ID { // as in a move, of which the others hear only at its end
+			e.recorder.unready(a.t)
 		}
 	}
 }

@@ -26,7 +26,9 @@ func (e *recorder) lost(l Lost) {
 		return
 	}
 	if _, busy := t.running[l.Step]; busy {
-		e.unready(t, l)
+		if l.Step == containerStep { // the attempt may have begun as a mere check, of which the others hear only at its end
+			e.unready(t)
+		}
 		return // the running attempt will notice
 	}
 	t.lostAt = e.turn.Now.UnixMilli()
@@ -42,12 +44,12 @@ func (e *recorder) lost(l Lost) {
 	e.write(t, &step, reg)
 }
 
-// unready takes a pod out of service while a running attempt restores its containers. Such an attempt may have begun as a mere check,
-// of which the others hear only at its end. The register has no reads, so the step ready decides again then.
-func (e *recorder) unready(t *tracked, l Lost) {
+// unready takes a pod out of service during an action on its containers whose start is not replicated. The register has no reads, so
+// the step ready decides again afterwards.
+func (e *recorder) unready(t *tracked) {
 	step, known := t.kind.Graph.Step(readyStep)
 	ready := t.snap().Results[readyStep]
-	if !known || l.Step != containerStep || !isReady(ready) || ready.Executor != e.turn.Self.Name {
+	if !known || !isReady(ready) || ready.Executor != e.turn.Self.Name {
 		return
 	}
 	e.write(t, &step, crdt.Register{Phase: crdt.PhaseStarted, Outputs: lifecycle.Outputs{"status.ready": "false"}})
