@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -13,13 +14,16 @@ import (
 
 // A hold begins when a service loses its last pods to a failover or to a planned restart; see [index.next]. Until it ends, requests
 // wait for a pod that accepts them. It outlasts the return of the pods, since one without a probe is ready before its port is open.
+//
+// The news of a restart's stop may come late, or only after it: members and earlier releases don't announce that of a move. So a request
+// also waits if a pod refuses it that is about to restart.
 
 const (
 	// holdTime is the length of a hold. It covers the default grace and a slow start, and most clients wait longer.
 	holdTime = 30 * time.Second
 	// maxHeld limits the waiting requests of all sites, so that they leave places for those that pods can answer.
 	maxHeld = maxRequests / 2
-	// noticeTime is how much later than the pod's machine, or the kernel's routes, this process may learn of the cause of a hold.
+	// noticeTime is how much later than the kernel's routes this process may learn of a failover.
 	noticeTime = time.Second
 	// A held request pauses between two attempts, from firstRedial up to longestRedial.
 	firstRedial, longestRedial = 25 * time.Millisecond, 400 * time.Millisecond
@@ -36,8 +40,10 @@ type search struct {
 	// changed is closed if the pods have changed since the last choice.
 	changed <-chan struct{}
 
-	// noticeBy is until when the request waits for a hold to begin. It is zero until it has failed at a pod that is about to leave.
+	// noticeBy is until when the request waits for the hold of a failover to begin. It is zero until it has failed at a pod in doubt.
 	noticeBy time.Time
+	// deadline ends all waits of the request. It is zero until the first failure or wait.
+	deadline time.Time
 	pauses   retry.Backoff
 	excused  bool // the last attempt was
 	held     bool // the request counts against maxHeld
@@ -89,12 +95,13 @@ func (s *search) begin(to choice) {
 // Such an attempt says nothing about the pod, and uses up no retry.
 func (s *search) excuse(to choice, err error) bool {
 	now := time.Now()
-	if to.traits.Doubted || (to.traits.Restarting && s.noticeBy.IsZero()) {
+	s.deadline = cmp.Or(s.deadline, now.Add(holdTime))
+	if to.traits.Doubted {
 		s.noticeBy = now.Add(noticeTime)
 	}
 
-	isBetweenPods := now.Before(to.traits.heldUntil) || (to.traits.Restarting && now.Before(s.noticeBy))
-	s.excused = isBetweenPods && forward.Unsent(err)
+	isBetweenPods := to.traits.Restarting || now.Before(to.traits.heldUntil)
+	s.excused = isBetweenPods && forward.Unsent(err) && now.Before(s.deadline)
 	if s.excused {
 		s.left++
 	}
@@ -103,6 +110,7 @@ func (s *search) excuse(to choice, err error) bool {
 
 // await waits during a hold, and reports whether there is a pod to try then.
 func (s *search) await(ctx context.Context) bool {
+	s.deadline = cmp.Or(s.deadline, time.Now().Add(holdTime))
 	if s.patience() <= 0 || !s.takePlace() {
 		return false
 	}
@@ -133,11 +141,15 @@ func (s *search) await(ctx context.Context) bool {
 func (s *search) patience() time.Duration {
 	longest := time.Until(s.noticeBy)
 	for _, b := range s.visit.route.Backends {
-		if b.Weight > 0 {
-			longest = max(longest, time.Until(s.pods.traits(serviceKey(s.visit.site, b), s.visit.route.Port).heldUntil))
+		switch traits := s.pods.traits(serviceKey(s.visit.site, b), s.visit.route.Port); {
+		case b.Weight == 0:
+		case traits.Restarting && s.excused:
+			longest = holdTime
+		default:
+			longest = max(longest, time.Until(traits.heldUntil))
 		}
 	}
-	return longest
+	return min(longest, time.Until(s.deadline))
 }
 
 // takePlace reports whether the request is among those that may wait.

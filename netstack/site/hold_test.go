@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -154,6 +155,28 @@ func TestARequestWaitsIfThePodStopsBeforeTheSiteKnows(t *testing.T) {
 	if got := <-answer; got != "new" {
 		t.Errorf("got %q, want the answer of the new pod", got)
 	}
+}
+
+func TestARefusalBeforeARestartIsExcusedForALimitedTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, refusal := newChanging(nowhere, restarting), &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+		s := newSearch(&c.pods, visit{route: new(to("/", "web"))})
+		defer s.end()
+		isExcused := func() bool {
+			to, err := s.next(t.Context())
+			return err == nil && s.excuse(to, refusal)
+		}
+
+		for attempt := range 10 {
+			if !isExcused() {
+				t.Fatalf("the request gives up at attempt %d, although its pod may only be slow to exit", attempt)
+			}
+		}
+		<-time.After(holdTime)
+		if isExcused() {
+			t.Error("the request waits beyond the limit")
+		}
+	})
 }
 
 func TestAHeldCallerGetsItsPermissionForTheNewPod(t *testing.T) {
