@@ -16,7 +16,8 @@ import (
 )
 
 func TestTheSyncAttributeMakesFlushesNeedless(t *testing.T) {
-	for _, fs := range []string{"ext4", "xfs", "btrfs"} {
+	// Another test's container may have got a copy of the first mount, and XFS refuses a second one with the same UUID.
+	for fs, options := range map[string]string{"ext4": "loop", "xfs": "loop,nouuid", "btrfs": "loop"} {
 		for name, block := range map[string]int{"old data": 0, "reserved block": 100, "hole": 300} {
 			t.Run(fs+"/"+name, func(t *testing.T) {
 				platter, dir := cachedDisk(t, fs)
@@ -37,7 +38,7 @@ func TestTheSyncAttributeMakesFlushesNeedless(t *testing.T) {
 
 				must(t, loop.Close())
 				must(t, whileBusy(func() error { return unix.Unmount(dir, 0) }))
-				run(t, "mount", "-o", "loop", platter+".cut", dir)
+				run(t, "mount", "-o", options, platter+".cut", dir)
 				data, err := os.ReadFile(image)
 				must(t, err)
 				if !bytes.HasPrefix(data[block*sectorSize:], []byte("kept")) {
