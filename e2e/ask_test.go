@@ -45,17 +45,21 @@ func (c *cluster) ask(t testing.TB, n int, input string, args ...string) answer 
 // program runs the program with exactly these arguments.
 func (c *cluster) program(t testing.TB, input string, args ...string) answer {
 	t.Helper()
-	limit := 2 * patience
-	if slices.Contains(args, "upgrade") {
-		limit *= time.Duration(c.lab.Nodes()) // each machine fetches and tries the release in its turn
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), limit) // cleanups use it too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), c.limitOf(args)) // cleanups use it too
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.peer, args...)
 	cmd.Stdin = strings.NewReader(input)
 	a := finish(t, cmd)
 	noteSecrets(args, input, a)
 	return a
+}
+
+// limitOf returns how long a command may take.
+func (c *cluster) limitOf(args []string) time.Duration {
+	if slices.Contains(args, "upgrade") {
+		return 2 * patience * time.Duration(c.lab.Nodes()) // each machine fetches and tries the release in its turn
+	}
+	return 2 * patience
 }
 
 // finish runs a command until it ends.

@@ -72,7 +72,7 @@ func (l *laptop) command(ctx context.Context, line string) *exec.Cmd {
 
 func (l *laptop) run(t *testing.T, input, line string) (a answer) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), l.c.limitOf(strings.Fields(line)))
 	defer cancel()
 	cmd := l.command(ctx, line)
 	cmd.Stdin = strings.NewReader(input)
