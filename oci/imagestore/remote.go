@@ -4,7 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
+	"io"
+	"runtime"
 
 	"github.com/containerd/containerd/v2/core/remotes"
 	"github.com/containerd/platforms"
@@ -48,14 +49,29 @@ func (s *Store) IsCopy(ctx context.Context, tag, local, remote string) (same boo
 	}
 
 	err = s.tryEndpoints(ctx, ref, func(from *endpoint) error {
-		theirs, err := configOf(ctx, from, ref.atDigest(remote))
+		theirs, err := configsOf(ctx, from, ref, remote, []string{runtime.GOARCH})
 		if err != nil {
-			return from.pullError(ref, err)
+			return err
 		}
-		same = theirs == config.Digest
+		same = theirs[runtime.GOARCH] == config.Digest.String()
 		return nil
 	})
 	return same, err
+}
+
+// Configs returns the digest of an image's configuration for each of some architectures for which a tag's registry has one. Two
+// images with the same configuration are the same program. It pulls no layer.
+func (s *Store) Configs(ctx context.Context, tag, digest string, architectures []string) (configs map[string]string, err error) {
+	ref, err := parseRef(tag)
+	if err != nil {
+		return nil, err
+	}
+
+	err = s.tryEndpoints(ctx, ref, func(from *endpoint) error {
+		configs, err = configsOf(quiet(ctx), from, ref, digest, architectures)
+		return err
+	})
+	return configs, err
 }
 
 // manifestOrIndex has the members by which a manifest or an index leads to an image's configuration.
@@ -64,25 +80,67 @@ type manifestOrIndex struct {
 	Manifests []ocispec.Descriptor `json:"manifests"`
 }
 
-// configOf returns the digest of an image's configuration for this platform, or "" if it has none.
-func configOf(ctx context.Context, from remotes.Resolver, name string) (digest.Digest, error) {
+// configsOf is like [Store.Configs], at one endpoint.
+func configsOf(ctx context.Context, from *endpoint, ref imageRef, digest string, architectures []string) (map[string]string, error) {
+	name := ref.atDigest(digest)
 	_, target, err := from.Resolve(ctx, name)
 	if err != nil {
-		return "", err
+		return nil, from.resolveError(ref, err)
 	}
 	fetcher, err := from.Fetcher(ctx, name)
 	if err != nil {
-		return "", err
+		return nil, from.pullError(ref, err)
+	}
+	top, err := fetchManifest(ctx, fetcher, target)
+	if err != nil {
+		return nil, from.pullError(ref, err)
 	}
 
-	m, err := fetchManifest(ctx, fetcher, target)
-	runsHere := func(d ocispec.Descriptor) bool {
-		return d.Platform != nil && platforms.DefaultStrict().Match(*d.Platform)
+	configs := map[string]string{}
+	for _, architecture := range architectures {
+		config, err := top.configFor(ctx, fetcher, platforms.Only(ocispec.Platform{OS: "linux", Architecture: architecture}))
+		if err != nil {
+			return nil, from.pullError(ref, err)
+		}
+		if config != "" {
+			configs[architecture] = config.String()
+		}
 	}
-	if i := slices.IndexFunc(m.Manifests, runsHere); i >= 0 {
-		m, err = fetchManifest(ctx, fetcher, m.Manifests[i])
+	return configs, nil
+}
+
+// configFor returns the digest of the configuration that a machine would choose, or "" if none suits it.
+func (m manifestOrIndex) configFor(ctx context.Context, from remotes.Fetcher, machine platforms.MatchComparer) (digest.Digest, error) {
+	if m.Config.Digest != "" {
+		platform, err := fetchPlatform(ctx, from, m.Config)
+		if err != nil || !machine.Match(platform) {
+			return "", err
+		}
+		return m.Config.Digest, nil
 	}
-	return m.Config.Digest, err
+
+	var best ocispec.Descriptor
+	for _, d := range m.Manifests {
+		if d.Platform != nil && machine.Match(*d.Platform) && (best.Platform == nil || machine.Less(*d.Platform, *best.Platform)) {
+			best = d
+		}
+	}
+	if best.Platform == nil {
+		return "", nil
+	}
+	chosen, err := fetchManifest(ctx, from, best)
+	return chosen.Config.Digest, err
+}
+
+func fetchPlatform(ctx context.Context, from remotes.Fetcher, config ocispec.Descriptor) (p ocispec.Platform, err error) {
+	body, err := from.Fetch(ctx, config)
+	if err != nil {
+		return p, err
+	}
+	defer body.Close()
+
+	err = json.NewDecoder(io.LimitReader(body, maxManifest)).Decode(&p)
+	return p, err
 }
 
 func fetchManifest(ctx context.Context, from remotes.Fetcher, d ocispec.Descriptor) (m manifestOrIndex, err error) {
