@@ -144,6 +144,9 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 
 // obeyRules changes the drawn fields so that they obey the rules of their kind.
 func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
+	for _, container := range f.Keys("spec.updated") {
+		f[api.Child("spec.updated", container)] = `"a:1@sha256:1"`
+	}
 	switch k.Name {
 	case "Pod":
 		fitTogether(t, f, "spec")

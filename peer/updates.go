@@ -8,11 +8,11 @@ import (
 	"starling.dev/starling/internal/spec/update"
 )
 
-// withUpdates keeps the updated images of applied deployments. A rollback restores a spec as it was.
+// withUpdates keeps the updated images of applied deployments and jobs. A rollback restores a spec as it was.
 func withUpdates(c *Core, edits []Edit) []Edit {
 	edits = slices.Clone(edits)
 	for i, e := range edits {
-		if _, updates := c.Catalog().FieldOf(e.Key.Kind, update.FieldTrial); !updates || e.Kind != EditApply || e.Undo {
+		if _, updates := c.Catalog().FieldOf(e.Key.Kind, api.Child(update.Images, "any")); !updates || e.Kind != EditApply || e.Undo {
 			continue
 		}
 		if last := lastFields(c, e); last != nil {
@@ -22,7 +22,7 @@ func withUpdates(c *Core, edits []Edit) []Edit {
 	return edits
 }
 
-// lastFields returns the fields of the deployment that an edit continues, or nil. It also continues the images of a deleted one,
+// lastFields returns the fields of the workload that an edit continues, or nil. It also continues the images of a deleted one,
 // since it gets the volumes of that, unless it demands a new object.
 func lastFields(c *Core, e Edit) api.Fields {
 	if live, exists := c.engine.Live(crdt.Ref(e.Key)); exists {

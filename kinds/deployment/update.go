@@ -3,7 +3,6 @@ package deployment
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -33,7 +32,7 @@ var updateFields = []api.Field{
 	{Path: update.FieldTrial, Type: api.TypeInt, Since: features.Hosting,
 		Doc: "The revision of the last update, until all pods are ready with it and have run for a minute."},
 	{Path: update.FieldFailure, Type: api.TypeString, Since: features.Hosting,
-		Doc: "Why the last failed update was undone."},
+		Doc: "Why an update has last failed."},
 }
 
 // fieldUpdated is not one of the deployment's own fields, since its change rolls out.
@@ -44,10 +43,14 @@ var fieldUpdated = api.Field{
 }
 
 var updateGroups = []api.Group{
-	{Path: update.Settings, Doc: "Makes the containers follow their tags. A new image becomes a revision, after snapshots of the " +
-		"volumes. Each image is tried once. Updates need a majority of the voters, and take turns if they concern the same volume. They " +
-		"leave out images with a digest or below localhost/, and deployments that depend on a volume of another namespace. For a volume " +
-		"of a privileged workload, the deployment's last editor needs the role privileged."},
+	{Path: update.Settings, Doc: "Makes the containers follow their tags. A new image becomes a revision of the project, after one set " +
+		"of snapshots of the volumes. The deployments of a project that follow one tag change together, at the times of all their " +
+		"schedules, and with the longest minAge. Jobs with that tag get the image too, if they are scheduled or manual, or if these " +
+		"deployments depend on them; those run first. An image counts as new if it differs for a processor of the machines that may " +
+		"run the pods, and it must exist for all of them. Each image is tried once; a tag that moves back to an earlier one is only " +
+		"reported. Updates need a majority of the voters, and take turns if they concern the same volume. They leave out images with " +
+		"a digest or below localhost/, and deployments that depend on a volume of another namespace. For a privileged job, or a " +
+		"volume of a privileged workload, the deployment's last editor needs the role privileged."},
 	{Path: update.Images, Doc: "The images that updates have chosen, a map by container."},
 	{Path: update.Images + ".*", Key: api.KeyName},
 	{Path: update.State, Doc: "The progress of updates. An apply does not change it."},
@@ -56,20 +59,17 @@ var updateGroups = []api.Group{
 }
 
 var updateCodes = []finding.Doc{
-	{Code: update.CodeAvailable, Means: "A tag has a new image. spec.update only reports it, or waits for its minAge or schedule."},
+	{Code: update.CodeAvailable, Means: "A tag has a new image. spec.update only reports it, or waits for its minAge or schedule. " +
+		"Or the tag has moved back to an earlier image."},
 	{Code: update.CodeBlocked, Means: "An update can't begin, as when the registry or a snapshot fails. " +
 		"It is a warning after half an hour, unless spec.update only reports."},
 	{Code: update.CodeFailed, Means: "An update has failed, and was undone. It is a warning for a day, and ends with the next revision."},
-	{Code: update.CodePaused, Means: "An update was not undone, although a pod has failed three times, still fails after two minutes, " +
-		"or is not steady after ten. No update that concerns the same volumes begins."},
+	{Code: update.CodePaused, Means: "An update has failed, and was not undone, since its new program may have changed data. " +
+		"No update that concerns the same tags or volumes begins."},
 }
 
 func checkUpdate(f api.Fields, add api.Report) {
-	for _, container := range f.Keys(update.Images) {
-		if path := api.Child(update.Images, container); !strings.Contains(f.String(path), "@sha") {
-			add(path, "updates write this field; leave it out")
-		}
-	}
+	update.Check(f, add)
 	if len(f.Keys(update.Settings)) == 0 {
 		return
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/schedule"
@@ -38,10 +40,15 @@ var table = api.Table{
 	Doc: "A Job runs pods to their end. Without a schedule, it runs when it is created, and when the spec of its pods changes. " +
 		"The voters let each attempt start once, so it needs a majority of them. It can start twice only if the set of voters changes " +
 		"before any reachable machine has heard of the first start. The pods of the last three runs are kept, with their logs.",
-	Fields: slices.Concat([]api.Field(own), podset.Fields(unused...), statusFields),
+	Fields: slices.Concat([]api.Field(own), updateFields, podset.Fields(unused...), statusFields),
 	Groups: append(podset.Groups(unused...), []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write: the spec of a pod, and when and how often it runs."},
 		{Path: "lifecycle", Doc: "Requests that commands make."},
+		{Path: update.Images, Doc: "The images that updates of the project have chosen, a map by container."},
+		{Path: update.Images + ".*", Key: api.KeyName},
+		{Path: update.State, Doc: "The progress of updates. An apply does not change it."},
+		{Path: update.Original, Doc: "The images from before the first update, a map by container."},
+		{Path: update.Original + ".*", Key: api.KeyName},
 		{Path: "status", Doc: "The observed state."},
 		{Path: "status.loops", Doc: "Further fields, by the loop that writes them."},
 		{Path: "status.loops." + loop, Doc: "Further facts about the runs."},
@@ -85,6 +92,15 @@ var own = podset.Own{
 	fieldRestore,
 }
 
+// updateFields are not among the job's own fields, since a new image makes it run.
+var updateFields = []api.Field{
+	{Path: update.Images + ".*", Type: api.TypeString, Since: features.Projects,
+		Doc: "The container's image with the digest of its last update. Runs use it, and don't look the tag up. An apply keeps it, " +
+			"unless the container gets another image or refresh."},
+	{Path: update.Original + ".*", Type: api.TypeString, Since: features.Projects,
+		Doc: "The image that the project ran before the container's first update. A rollback to that time gives it to the job."},
+}
+
 var statusFields = []api.Field{
 	{Path: "status.last", Type: api.TypeString, Owner: loop, Doc: "The state of the last run that has begun."},
 	{Path: "status.next", Type: api.TypeTime, Owner: loop, Doc: "The next scheduled time."},
@@ -108,5 +124,6 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	add.IntRange(f, "spec.retries", 0, 10)
 	add.DurationRange(f, "spec.deadline", time.Second, 7*24*time.Hour)
 	schedule.Check(f, "spec", add)
+	update.Check(f, add)
 	pod.CheckSpec(podSpec(f), add)
 }

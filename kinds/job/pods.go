@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/retry"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -71,6 +72,7 @@ func newPod(s state, run string, index, attempt int64) lifecycle.Child {
 
 func podSpec(f api.Fields) api.Fields {
 	spec := own.Spec(f)
+	update.Resolve(spec)
 	spec["spec.restart"] = api.Str(host.RestartNever)
 	return spec
 }

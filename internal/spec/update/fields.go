@@ -25,8 +25,10 @@ const (
 	Found = State + ".found"
 	// FieldTrial is the revision of the last update, until that has proved to work.
 	FieldTrial = State + ".trial"
-	// FieldFailure says why an update was undone.
+	// FieldFailure says why an update has failed.
 	FieldFailure = State + ".failure"
+	// Original maps each updated container of a job to the IMAGE@DIGEST that its project ran before the first update.
+	Original = State + ".original"
 )
 
 // The codes of findings.

@@ -21,7 +21,7 @@ func Tag(spec api.Fields, container string) string {
 // IsBuildOf reports whether IMAGE@DIGEST belongs to a tag.
 func IsBuildOf(tag, image string) bool { return tag != "" && strings.HasPrefix(image, tag+"@") }
 
-// Resolve turns a deployment's spec into that of its pods, in place: the updated images replace their tags.
+// Resolve turns the spec of a deployment or a job into that of its pods, in place: the updated images replace their tags.
 func Resolve(spec api.Fields) {
 	for _, container := range spec.Keys(Images) {
 		path := api.Child(Images, container)
@@ -46,4 +46,24 @@ func Carry(current, applied api.Fields) api.Fields {
 		}
 	}
 	return applied
+}
+
+// KeepOriginal completes an earlier spec of a job, in place. A container that had no update then gets the image that its tag meant,
+// since the job would resolve the tag again, and so run the newer program.
+func KeepOriginal(current, earlier api.Fields) {
+	for _, container := range current.Keys(Original) {
+		original, path := api.Child(Original, container), api.Child(Images, container)
+		if !earlier.Has(path) && IsBuildOf(Tag(earlier, container), current.String(original)) {
+			earlier[path] = current[original]
+		}
+	}
+}
+
+// Check reports the updated images that lack a digest.
+func Check(f api.Fields, add api.Report) {
+	for _, container := range f.Keys(Images) {
+		if path := api.Child(Images, container); !strings.Contains(f.String(path), "@sha") {
+			add(path, "updates write this field; leave it out")
+		}
+	}
 }

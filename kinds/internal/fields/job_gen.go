@@ -31,20 +31,33 @@ func (v JobSpec) Retries() int64          { return api.Fields(v).Int("spec.retri
 func (v JobSpec) HasRetries() bool        { return api.Fields(v).Has("spec.retries") }
 func (v JobSpec) Deadline() time.Duration { return api.Fields(v).Duration("spec.deadline") }
 func (v JobSpec) HasDeadline() bool       { return api.Fields(v).Has("spec.deadline") }
+func (v JobSpec) Updated() Map[string] {
+	return Map[string]{api.Fields(v), "spec.updated", api.Fields.String}
+}
 
 // JobLifecycle reads lifecycle.
 type JobLifecycle api.Fields
 
 func (JobLifecycle) Root() string { return "lifecycle" }
 
-func (v JobLifecycle) Target() string    { return api.Fields(v).String("lifecycle.target") }
-func (v JobLifecycle) HasTarget() bool   { return api.Fields(v).Has("lifecycle.target") }
-func (v JobLifecycle) Run() int64        { return api.Fields(v).Int("lifecycle.run") }
-func (v JobLifecycle) HasRun() bool      { return api.Fields(v).Has("lifecycle.run") }
-func (v JobLifecycle) Cancel() []string  { return api.Fields(v).Strings("lifecycle.cancel") }
-func (v JobLifecycle) HasCancel() bool   { return api.Fields(v).Has("lifecycle.cancel") }
-func (v JobLifecycle) Restore() []string { return api.Fields(v).Strings("lifecycle.restore") }
-func (v JobLifecycle) HasRestore() bool  { return api.Fields(v).Has("lifecycle.restore") }
+func (v JobLifecycle) Target() string             { return api.Fields(v).String("lifecycle.target") }
+func (v JobLifecycle) HasTarget() bool            { return api.Fields(v).Has("lifecycle.target") }
+func (v JobLifecycle) Run() int64                 { return api.Fields(v).Int("lifecycle.run") }
+func (v JobLifecycle) HasRun() bool               { return api.Fields(v).Has("lifecycle.run") }
+func (v JobLifecycle) Cancel() []string           { return api.Fields(v).Strings("lifecycle.cancel") }
+func (v JobLifecycle) HasCancel() bool            { return api.Fields(v).Has("lifecycle.cancel") }
+func (v JobLifecycle) Restore() []string          { return api.Fields(v).Strings("lifecycle.restore") }
+func (v JobLifecycle) HasRestore() bool           { return api.Fields(v).Has("lifecycle.restore") }
+func (v JobLifecycle) Update() JobLifecycleUpdate { return JobLifecycleUpdate(v) }
+
+// JobLifecycleUpdate reads lifecycle.update.
+type JobLifecycleUpdate api.Fields
+
+func (JobLifecycleUpdate) Root() string { return "lifecycle.update" }
+
+func (v JobLifecycleUpdate) Original() Map[string] {
+	return Map[string]{api.Fields(v), "lifecycle.update.original", api.Fields.String}
+}
 
 // JobStatus reads status.
 type JobStatus api.Fields
