@@ -106,17 +106,24 @@ func (d deriver) previous(passed int64) (previous lifecycle.Revision, canReturn 
 	return previous, i >= 0
 }
 
-var jobs = api.NewCatalog(nil, job.Kind().Table)
+var awaitable = api.NewCatalog(nil, job.Kind().Table, api.Table{Name: "Deployment", Plural: "deployments", Namespaced: true})
 
 // awaitedJob returns [revisions.AwaitedJob].
 func (d deriver) awaitedJob() (awaited string) {
-	for _, name := range pod.Required(d.object.Fields) {
-		key, err := jobs.ParseKey(name)
-		if err != nil {
+	names, seen := pod.Required(d.object.Fields), []api.Key{d.object.Key}
+	for i := 0; i < len(names); i++ {
+		key, err := awaitable.ParseKey(names[i])
+		if err != nil || slices.Contains(seen, key) {
 			continue
 		}
-		if j, ok := d.cluster.Object(key); ok && !j.Deleted && !job.Done(j) {
+		seen = append(seen, key)
+
+		switch o, exists := d.cluster.Object(key); {
+		case !exists || o.Deleted:
+		case key.Kind != d.object.Key.Kind && !job.Done(o):
 			awaited = key.String()
+		case key.Kind == d.object.Key.Kind && features.Behind(d.cluster, features.Projects) == "":
+			names = append(names, pod.Required(o.Fields)...)
 		}
 	}
 	return awaited

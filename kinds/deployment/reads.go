@@ -63,8 +63,9 @@ type revisions struct {
 	PassedByPods int64 `path:"witnessed"`
 	// Rollback holds two facts; see [revisions.canRollBack] and [revisions.failureRecorded].
 	Rollback codec.Optional[bool] `path:"trial"`
-	// AwaitedJob is the key of a job of spec.dependsOn that has yet to succeed. A pod checks dependsOn only before its first start,
-	// and a rollout updates pods in place. So the rollout itself waits, or a new program would start before its migration.
+	// AwaitedJob is the key of a job that has yet to succeed, in spec.dependsOn or in that of a deployment there. A pod checks
+	// dependsOn only before its first start, and a rollout updates pods in place. So the rollout itself waits, or a new program would
+	// start before its migration.
 	AwaitedJob string `path:"awaited"`
 }
 
