@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/daemon/internal/syncports"
 	"starling.dev/starling/daemon/internal/tunnels"
 	"starling.dev/starling/internal/auth/podsocket"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/diagnose/alerting"
@@ -80,6 +81,7 @@ type Daemon struct {
 	relays    *portrelay.Relays
 	advisor   *advisor.Advisor
 	updater   *updater.Updater
+	trials    *project.Follower
 	meter     *usage.Meter
 	metrics   *metrics.Port
 	alerts    *alerting.Sender

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/images"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/logs/shipping"
 	"starling.dev/starling/internal/telemetry/advisor"
@@ -25,10 +26,14 @@ func (d *Daemon) buildServer(context.Context) (err error) {
 	d.advisor = advisor.New(d.core, func(ctx context.Context, req *apiv1.MeasureRequest) (measure.Result, error) {
 		return server.Gather(ctx, d.api, req)
 	})
-	d.updater = updater.New(updater.Config{
-		Query: d.core.Query, Registry: d.runtime.Images(), Now: time.Now,
-		Commit: func(ctx context.Context, change updater.Change) error { return server.CommitUpdate(ctx, d.api, change) },
-	})
+	commitAs := func(author string) func(context.Context, project.Change, []api.Key) error {
+		return func(ctx context.Context, change project.Change, basis []api.Key) error {
+			return server.Commit(ctx, d.api, author, change, basis)
+		}
+	}
+	d.updater = updater.New(updater.Config{Query: d.core.Query, Commit: commitAs(updater.Author), Registry: d.runtime.Images(), Now: time.Now})
+	d.trials = &project.Follower{Query: d.core.Query, Commit: commitAs(project.Author)}
+
 	d.api, err = server.New(d.serverConfig())
 	if err != nil {
 		return err
@@ -43,7 +48,8 @@ func (d *Daemon) serverConfig() server.Config {
 	collectors := d.newCollectors()
 	collectors.Doctor = d.newDoctor(collectors.Links)
 	return server.Config{
-		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.pods.NeededImages, d.sleeper},
+		PlanUpdate: d.updater.Plan,
+		Driver:     d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.pods.NeededImages, d.sleeper},
 		Network: d.newServerNetwork(collectors), Members: d.mesh.Transport, Ping: d.mesh.Ping, Elsewhere: d.mesh.Elsewhere,
 		Call: d.mesh.Calls.Add, CanCall: d.mesh.Calls.Check,
 		Key: d.home.Key, Addresses: d.mesh.InviteAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,

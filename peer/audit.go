@@ -1,6 +1,10 @@
 package peer
 
-import "starling.dev/starling/internal/auth/audit"
+import (
+	"time"
+
+	"starling.dev/starling/internal/auth/audit"
+)
 
 // recordAudit adds the record of a request to this machine's trail.
 func recordAudit(c *Core, req Write, set [16]byte) {
@@ -11,3 +15,11 @@ func recordAudit(c *Core, req Write, set [16]byte) {
 
 // AuditTrail returns the audit records of all machines, in no order.
 func AuditTrail(c *Core) []audit.Entry { return audit.Read(c.replica.State()) }
+
+// AuditTrailBetween is like [AuditTrail], for the machines that belong to the cluster, and the hours of a period.
+func AuditTrailBetween(c *Core, from, to time.Time) (entries []audit.Entry) {
+	for _, m := range c.turn.Trust.List {
+		entries = append(entries, audit.ReadBetween(c.replica.State(), m.ID, from, to)...)
+	}
+	return entries
+}

@@ -8,6 +8,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/machine/sources"
@@ -33,7 +34,7 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		return nil, err
 	}
 
-	err = s.read(ctx, func(c *peer.Core) *api.Error {
+	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		out.View = sources.View(c)
 		if out.Audit {
 			out.Entries = trail.Entries(ctx, c, req, r.entries)
@@ -44,7 +45,11 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 			return inspect.NoSuch(c, key)
 		}
 		snapshots.AddToHistory(ctx, c, out.Entries)
-		return nil
+		if req.GetRevisions() {
+			out.Revisions, fault = revisionsOf(ctx, c, key, out.Entries)
+			out.Entries = nil
+		}
+		return fault
 	})
 	slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })
 	return out, err
@@ -56,7 +61,7 @@ type historyRead struct {
 	authors api.Authors
 
 	keys    []api.Key
-	trials  present.Trials
+	trials  project.Trials
 	pending []objectHistory // read, and not yet among the entries
 	entries []*apiv1.HistoryEntry
 }
@@ -65,7 +70,7 @@ type objectHistory struct {
 	key          api.Key
 	incarnations []*crdt.Object
 	verdict      []*apiv1.HistoryEntry
-	failures     present.Failures // of the incarnation that exists
+	failures     project.Failures // of the incarnation that exists
 }
 
 func (r *historyRead) begin(c *peer.Core) int {
@@ -76,7 +81,7 @@ func (r *historyRead) begin(c *peer.Core) int {
 		}
 		r.keys = slices.DeleteFunc(slices.Clone(c.Keys()), isOutside)
 	}
-	r.trials = present.Trials{}
+	r.trials = project.Trials{}
 	return len(r.keys)
 }
 

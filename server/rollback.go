@@ -9,6 +9,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
@@ -16,11 +18,11 @@ import (
 	"starling.dev/starling/server/internal/present"
 )
 
-// Rollback restores an earlier spec of one object, or undoes a whole change set.
+// Rollback restores an earlier spec of one object or a revision of a project, or undoes a whole change set.
 func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*apiv1.ApplyResponse, error) {
 	var change rollback.Change
 	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		change, fault = rollbackOf(c, req)
+		change, fault = rollbackOf(ctx, c, req)
 		return fault
 	})
 	if err != nil {
@@ -43,7 +45,7 @@ func (s *Server) writeRollback(ctx context.Context, req *apiv1.RollbackRequest, 
 	return out, err
 }
 
-func rollbackOf(c *peer.Core, req *apiv1.RollbackRequest) (rollback.Change, *api.Error) {
+func rollbackOf(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (rollback.Change, *api.Error) {
 	if set := req.GetChangeSet(); set != "" {
 		var only []api.Key
 		for _, key := range req.GetOnly() {
@@ -53,6 +55,12 @@ func rollbackOf(c *peer.Core, req *apiv1.RollbackRequest) (rollback.Change, *api
 	}
 
 	key := wire.KeyOf(req.GetKey())
+	if key.Kind == "" && key.Name == "" && key.Namespace != "" {
+		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Change, key)); fault != nil {
+			return rollback.Change{}, fault
+		}
+		return project.Restore(c, key.Namespace, req.GetTo())
+	}
 	o, fault := newest(c, key)
 	if fault != nil {
 		return rollback.Change{}, fault

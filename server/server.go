@@ -21,6 +21,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/logs/podlogs"
 	"starling.dev/starling/internal/spec/wire"
@@ -70,7 +71,7 @@ type Members interface {
 }
 
 // Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping, Warn, BeforeDemotion, Traffic, Accesses,
-// Meter and Sites are required.
+// Meter, Sites and PlanUpdate are required.
 type Config struct {
 	Driver   *peer.Driver
 	Runtime  Runtime
@@ -118,6 +119,8 @@ type Config struct {
 	// Meter measures this machine, and has its history. It requires Sites.
 	Meter *usage.Meter
 	Sites metrics.Sites
+	// PlanUpdate returns the change that gives a project, or the tags of one deployment, their new images.
+	PlanUpdate func(context.Context, api.Key) (project.Change, error)
 }
 
 // Server implements the service. Its only state is a cache of answers, the machines' findings, and its one-off commands.

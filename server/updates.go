@@ -1,28 +1,65 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/updater"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/volumes/record"
 )
 
-// CommitUpdate writes a change of the peer's updater. It checks no rights.
-func CommitUpdate(ctx context.Context, s *Server, change updater.Change) error {
+// Update gives the containers of a project the images that their tags have now.
+func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.ApplyResponse, error) {
+	key := wire.KeyOf(req.GetKey())
+	if key.Namespace == "" || s.cfg.PlanUpdate == nil {
+		return nil, wire.Error(api.Errorf(api.Invalid, "an update needs a project, and a peer that reaches registries"))
+	}
+	change, err := s.cfg.PlanUpdate(ctx, key)
+	if err != nil {
+		return nil, wire.Error(err)
+	}
+	if len(change.Edits) == 0 {
+		return &apiv1.ApplyResponse{}, nil
+	}
+
+	change.Message = cmp.Or(req.GetMessage(), change.Message)
+	change.Snapshot = !req.GetNoSnapshot()
+	change.Record.Namespace, change.Record.TrialMs = key.Namespace, req.GetTrialMs()
+	return s.changes.Write(ctx, setOfChange(req.GetAuthor(), change))
+}
+
+// Commit writes a change that no person has asked for. That needs a majority of the voters to have this machine's revisions of the
+// objects in basis. It checks no rights.
+func Commit(ctx context.Context, s *Server, author string, change project.Change, basis []api.Key) error {
 	voters := updater.Voters{Read: s.read, StatusOn: s.statusOn}
-	set := changes.Set{
-		Author: updater.Author, Message: change.Message, Edits: []peer.Edit{change.Edit}, TagPrefix: record.UpdateTag,
-		Precondition: func(ctx context.Context) error { return voters.Confirm(ctx, change.Edit.Key) },
-	}
-	if change.Snapshot {
-		set.Snapshots = changes.AllSnapshots
-	}
+	set := setOfChange(author, change)
+	set.TagPrefix = record.UpdateTag
+	set.Precondition = func(ctx context.Context) error { return voters.Confirm(ctx, basis) }
 
 	_, err := s.changes.Write(ctx, set)
 	return err
+}
+
+// CommitUpdate writes the edit of one deployment as the peer's updater.
+//
+// Deprecated: Use [Commit].
+func CommitUpdate(ctx context.Context, s *Server, change updater.Change) error {
+	all := project.Change{Edits: []peer.Edit{change.Edit}, Message: change.Message, Snapshot: change.Snapshot}
+	return Commit(ctx, s, updater.Author, all, []api.Key{change.Edit.Key})
+}
+
+func setOfChange(author string, change project.Change) changes.Set {
+	set := changes.Set{Author: author, Message: change.Message, Edits: change.Edits, Record: change.Record}
+	if change.Snapshot {
+		set.Snapshots = changes.AllSnapshots
+	}
+	return set
 }
 
 // statusOn is like Status, on any machine.

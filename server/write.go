@@ -7,6 +7,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
@@ -23,7 +25,23 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 	if req.GetSnapshot() && req.GetNoSnapshot() {
 		return nil, wire.Error(api.Errorf(api.Invalid, "the request asks for snapshots and for none"))
 	}
-	return s.changes.Write(ctx, setOf(req, edits))
+	if len(req.GetCommit()) > audit.MaxNote {
+		return nil, wire.Error(api.Errorf(api.Invalid, "the name of the commit is longer than %d bytes", audit.MaxNote))
+	}
+
+	set := setOf(req, edits)
+	set.Record.Commit, set.Record.TrialMs = req.GetCommit(), req.GetTrialMs()
+	if set.Record.TrialMs > 0 {
+		set.Record.Namespace = project.Of(keysOf(edits))
+	}
+	return s.changes.Write(ctx, set)
+}
+
+func keysOf(edits []peer.Edit) (keys []api.Key) {
+	for _, e := range edits {
+		keys = append(keys, e.Key)
+	}
+	return keys
 }
 
 func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {

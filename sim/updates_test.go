@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,114 +10,9 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
-	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/peer"
 )
-
-const updatesOften = `update: {schedule: "* * * * *"},`
-
-// following is a machine with an updater, and the registry of followedTag.
-type following struct {
-	scenario
-	updater *updater.Updater
-	build   int // that the tag means
-	broken  int // the build that crashes, or -1
-	// snapshotFault fails all snapshots, unless it is nil.
-	snapshotFault  error
-	heads, updates int
-	duringPull     func()
-}
-
-var followerKey = api.Key{Kind: "Deployment", Namespace: api.DefaultNamespace, Name: "web"}
-
-func follower(name, spec, container string) string {
-	return fmt.Sprintf("{kind: Deployment, name: %s, spec: {%s containers: {app: {%s image: %q}}}}\n---\n", name, spec, container, followedTag)
-}
-
-func newFollowing(t *testing.T, specs string) *following {
-	f := &following{scenario: newScenario(t, 1, specs), broken: -1, duringPull: func() {}}
-	f.restart()
-	return f
-}
-
-func (f *following) restart() {
-	query := func(_ context.Context, do func(*peer.Core)) error {
-		do(f.machines[0].core)
-		return nil
-	}
-	f.updater = updater.New(updater.Config{Query: query, Commit: f.commit, Registry: f, Now: f.machines[0].clock})
-}
-
-func (f *following) digest(build int) string { return fmt.Sprintf("sha256:%064x", build) }
-
-func (f *following) Head(context.Context, string) (string, error) {
-	f.heads++
-	return f.digest(f.build), nil
-}
-
-func (f *following) IsCopy(context.Context, string, string, string) (bool, error) { return false, nil }
-
-func (f *following) Ensure(context.Context, string) (string, error) {
-	f.duringPull()
-	return "", nil
-}
-
-func (f *following) writeAs(author string, edits ...peer.Edit) {
-	f.people.ask(f.machines[0], "edit", author, func(peer.Answer) {}, edits)
-	f.runFor(15 * time.Second)
-}
-
-func (f *following) commit(_ context.Context, change updater.Change) error {
-	at, edits := f.machines[0], []peer.Edit{change.Edit}
-	plans, fault := at.core.Plan("user:alice", edits)
-	if fault != nil {
-		f.t.Fatal(fault, fault.Problems)
-	}
-	if change.Snapshot && f.snapshotFault != nil {
-		return f.snapshotFault
-	}
-
-	if change.Snapshot {
-		f.updates++
-		for _, take := range rollback.NewPlan(at.core, plans, true).Takes {
-			edits = append(edits, take.Mark(fmt.Sprint(f.updates), at.clock()))
-		}
-	}
-	f.writeAs(api.ProgramAuthor+"update", edits...)
-	return nil
-}
-
-// after runs rounds for some minutes. It then checks the number of updates so far, the builds that run, and the findings.
-func (f *following) after(minutes, updates int, builds []int, codes ...string) {
-	f.t.Helper()
-	h := f.machines[0].host
-	for range minutes * 12 {
-		for _, id := range sortedIDs(h.pods) {
-			if in := h.pods[id]; in.runs() && in.containers["app"].spec.Digest == f.digest(f.broken) {
-				h.exit(in, in.containers["app"], 1)
-			}
-		}
-		f.runFor(time.Second)
-		f.updater.Round(f.t.Context())
-		f.runFor(4 * time.Second)
-	}
-
-	var got, want []string
-	for _, o := range f.machines[0].core.Objects("Pod") {
-		got = append(got, o.Status().String("status.images.app"))
-	}
-	found, _ := f.updater.Findings(f.t.Context())
-	for _, one := range found {
-		got = append(got, one.Code)
-	}
-	for _, build := range builds {
-		want = append(want, f.digest(build))
-	}
-	if want = append(want, codes...); f.updates != updates || !slices.Equal(got, want) || f.violation != nil {
-		f.t.Fatalf("%d updates and %v, want %d and %v; %v", f.updates, got, updates, want, f.violation)
-	}
-}
 
 func TestNoApplyUndoesAnUpdate(t *testing.T) {
 	f := newFollowing(t, follower("web", updatesOften, ""))
@@ -185,17 +79,31 @@ func TestAFailedUpdateIsUndoneAndNotRetried(t *testing.T) {
 func TestAFailedUpdateWithDataPausesAllThatConcernIt(t *testing.T) {
 	f := newFollowing(t, follower("db", updatesOften+withVolume, "mounts: {data: {path: /data}},")+
 		follower("web", updatesOften+"dependsOn: [deployment/db],", ""))
-	f.build, f.broken, f.snapshotFault = 1, 1, errors.New("no room")
+	f.build, f.broken, f.brokenIn, f.snapshotFault = 1, 1, "db", errors.New("no room")
 	f.after(2, 0, []int{0, 0}, update.CodeBlocked, update.CodeBlocked)
 
 	f.snapshotFault = nil
-	f.after(4, 1, []int{1, 0}, update.CodePaused, update.CodeBlocked)
+	f.after(6, 1, []int{1, 1}, update.CodePaused, update.CodePaused)
 	f.restart()
 	f.build = 2
-	f.after(4, 1, []int{1, 0}, update.CodePaused, update.CodeBlocked)
+	f.after(4, 1, []int{1, 1}, update.CodePaused, update.CodeBlocked, update.CodePaused, update.CodeBlocked)
 
 	f.broken = -1 // the cause was elsewhere
-	f.after(15, 3, []int{2, 2})
+	f.after(15, 2, []int{2, 2})
+}
+
+func TestUpdatesOfOneVolumeTakeTurns(t *testing.T) {
+	const other = `{kind: Deployment, name: web, spec: {` + updatesOften + ` dependsOn: [deployment/db],
+  containers: {app: {image: "registry.example/other:1"}}}}`
+	f := newFollowing(t, follower("db", updatesOften+withVolume, "mounts: {data: {path: /data}},")+other)
+	f.build = 1
+	for f.updates == 0 {
+		f.runRounds(1)
+	}
+	if f.updates != 1 {
+		t.Fatalf("%d updates began within a minute, want 1", f.updates)
+	}
+	f.after(6, 2, []int{1, 1})
 }
 
 func TestAnUpdateWaitsForItsAgeAndItsSchedule(t *testing.T) {
@@ -211,7 +119,7 @@ func TestAnUpdateWaitsForItsAgeAndItsSchedule(t *testing.T) {
 	f.build = 2
 	f.after(29, 0, []int{0, 0}, waiting...)
 	f.restart()
-	f.after(15, 2, []int{2, 2})
+	f.after(15, 1, []int{2, 2})
 }
 
 func TestARestartIsNoUpdate(t *testing.T) {
@@ -241,7 +149,53 @@ func TestAStaleMirrorDowngradesNothing(t *testing.T) {
 	f.build = 1
 	f.after(4, 1, []int{1})
 	f.build = 0
-	f.after(4, 1, []int{1})
+	f.after(4, 1, []int{1}, update.CodeAvailable)
+
+	change, err := f.updater.Plan(t.Context(), followerKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.write(f.leader(), change.Edits...)
+	f.after(3, 1, []int{0})
+}
+
+func TestOnlyTheProcessorsOfTheMachinesCount(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	f.programs = map[int]int{1: 0, 2: -1}
+	f.build = 1
+	f.after(3, 0, []int{0})
+	f.build = 2
+	f.after(2, 0, []int{0}, update.CodeBlocked)
+	f.build = 3
+	f.after(4, 1, []int{3})
+}
+
+func TestAnAppThatCrashesGetsItsFix(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	f.broken = 0
+	f.after(3, 0, []int{0})
+	f.build = 1
+	f.after(5, 1, []int{1})
+}
+
+func TestASlowRegistryHoldsUpNoOtherProject(t *testing.T) {
+	f := newFollowing(t, follower("web, namespace: slow", updatesOften, "")+follower("web, namespace: quick", updatesOften, ""))
+	f.runRounds(1)
+	f.build = 1
+
+	var stuck []func()
+	for range 36 {
+		f.runFor(5 * time.Second)
+		var steps []func()
+		f.updater.Round(t.Context(), func(step func()) { steps = append(steps, step) })
+		if len(stuck) == 0 {
+			steps, stuck = steps[:1], steps[1:] // that of the second namespace never ends
+		}
+		for _, step := range steps {
+			step()
+		}
+	}
+	f.after(0, 1, []int{1, 0})
 }
 
 func TestAStoppedDeploymentKeepsItsUpdatedImage(t *testing.T) {

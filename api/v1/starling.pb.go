@@ -410,8 +410,12 @@ type ApplyRequest struct {
 	Author  string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`   // only taken from the local socket; "user:" is added
 	// First take snapshots of the volumes that the changed workloads and their dependencies use. Older peers ignore this;
 	// see PlanResponse.takes_snapshots.
-	Snapshot      bool `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
-	NoSnapshot    bool `protobuf:"varint,5,opt,name=no_snapshot,json=noSnapshot,proto3" json:"no_snapshot,omitempty"` // take none, although a volume has snapshots.always
+	Snapshot   bool   `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	NoSnapshot bool   `protobuf:"varint,5,opt,name=no_snapshot,json=noSnapshot,proto3" json:"no_snapshot,omitempty"` // take none, although a volume has snapshots.always
+	Commit     string `protobuf:"bytes,6,opt,name=commit,proto3" json:"commit,omitempty"`                            // the git commit of the files, for the history
+	// If positive, the change set is on trial: the cluster follows its rollout, and undoes it after a failure if that is safe for the
+	// data. The rollout may stall for this long, and for at least two minutes. That needs 0.4.0 on the first reachable voter.
+	TrialMs       int64 `protobuf:"varint,7,opt,name=trial_ms,json=trialMs,proto3" json:"trial_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -479,6 +483,20 @@ func (x *ApplyRequest) GetNoSnapshot() bool {
 		return x.NoSnapshot
 	}
 	return false
+}
+
+func (x *ApplyRequest) GetCommit() string {
+	if x != nil {
+		return x.Commit
+	}
+	return ""
+}
+
+func (x *ApplyRequest) GetTrialMs() int64 {
+	if x != nil {
+		return x.TrialMs
+	}
+	return 0
 }
 
 type Outcome struct {
@@ -1631,7 +1649,7 @@ func (x *LossStatement) GetWhy() string {
 
 type RollbackRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                              // with only a namespace: that project
 	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`                                // a revision; empty: the one before
 	ChangeSet     string                 `protobuf:"bytes,3,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"` // instead of a key
 	Message       string                 `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
@@ -1713,6 +1731,219 @@ func (x *RollbackRequest) GetOnly() []*Key {
 	return nil
 }
 
+type FailRevisionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ChangeSet     string                 `protobuf:"bytes,1,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                // empty: write nothing, and only answer whether a failure was recorded in the last day
+	GoBack        bool                   `protobuf:"varint,3,opt,name=go_back,json=goBack,proto3" json:"go_back,omitempty"` // undo the change set, if that is safe for the data
+	Author        string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailRevisionRequest) Reset() {
+	*x = FailRevisionRequest{}
+	mi := &file_starling_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailRevisionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailRevisionRequest) ProtoMessage() {}
+
+func (x *FailRevisionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailRevisionRequest.ProtoReflect.Descriptor instead.
+func (*FailRevisionRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *FailRevisionRequest) GetChangeSet() string {
+	if x != nil {
+		return x.ChangeSet
+	}
+	return ""
+}
+
+func (x *FailRevisionRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *FailRevisionRequest) GetGoBack() bool {
+	if x != nil {
+		return x.GoBack
+	}
+	return false
+}
+
+func (x *FailRevisionRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+type FailRevisionResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Reason  string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`   // of the recorded failure; empty if there is none
+	Undone  bool                   `protobuf:"varint,2,opt,name=undone,proto3" json:"undone,omitempty"`  // all objects that existed before are back
+	Applied *ApplyResponse         `protobuf:"bytes,3,opt,name=applied,proto3" json:"applied,omitempty"` // the way back, if this call has written it
+	// For people: why it was not undone, which workload runs which revision, and the command that goes back. Possibly several lines.
+	Report        string `protobuf:"bytes,4,opt,name=report,proto3" json:"report,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailRevisionResponse) Reset() {
+	*x = FailRevisionResponse{}
+	mi := &file_starling_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailRevisionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailRevisionResponse) ProtoMessage() {}
+
+func (x *FailRevisionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailRevisionResponse.ProtoReflect.Descriptor instead.
+func (*FailRevisionResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *FailRevisionResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *FailRevisionResponse) GetUndone() bool {
+	if x != nil {
+		return x.Undone
+	}
+	return false
+}
+
+func (x *FailRevisionResponse) GetApplied() *ApplyResponse {
+	if x != nil {
+		return x.Applied
+	}
+	return nil
+}
+
+func (x *FailRevisionResponse) GetReport() string {
+	if x != nil {
+		return x.Report
+	}
+	return ""
+}
+
+type UpdateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // a namespace; with a deployment, only the tags of that one
+	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	NoSnapshot    bool                   `protobuf:"varint,4,opt,name=no_snapshot,json=noSnapshot,proto3" json:"no_snapshot,omitempty"`
+	TrialMs       int64                  `protobuf:"varint,5,opt,name=trial_ms,json=trialMs,proto3" json:"trial_ms,omitempty"` // how long the rollout may stall; see ApplyRequest
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateRequest) Reset() {
+	*x = UpdateRequest{}
+	mi := &file_starling_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateRequest) ProtoMessage() {}
+
+func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateRequest.ProtoReflect.Descriptor instead.
+func (*UpdateRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *UpdateRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *UpdateRequest) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *UpdateRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *UpdateRequest) GetNoSnapshot() bool {
+	if x != nil {
+		return x.NoSnapshot
+	}
+	return false
+}
+
+func (x *UpdateRequest) GetTrialMs() int64 {
+	if x != nil {
+		return x.TrialMs
+	}
+	return 0
+}
+
 type RollbackWithDataRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Of an object, the last change set with snapshots is undone, or the one that replaced the revision "to". A key with only a
@@ -1725,7 +1956,7 @@ type RollbackWithDataRequest struct {
 
 func (x *RollbackWithDataRequest) Reset() {
 	*x = RollbackWithDataRequest{}
-	mi := &file_starling_proto_msgTypes[20]
+	mi := &file_starling_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1968,7 @@ func (x *RollbackWithDataRequest) String() string {
 func (*RollbackWithDataRequest) ProtoMessage() {}
 
 func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[20]
+	mi := &file_starling_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1981,7 @@ func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackWithDataRequest.ProtoReflect.Descriptor instead.
 func (*RollbackWithDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{20}
+	return file_starling_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RollbackWithDataRequest) GetRollback() *RollbackRequest {
@@ -1782,7 +2013,7 @@ type RollbackWithDataResponse struct {
 
 func (x *RollbackWithDataResponse) Reset() {
 	*x = RollbackWithDataResponse{}
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1794,7 +2025,7 @@ func (x *RollbackWithDataResponse) String() string {
 func (*RollbackWithDataResponse) ProtoMessage() {}
 
 func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1807,7 +2038,7 @@ func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackWithDataResponse.ProtoReflect.Descriptor instead.
 func (*RollbackWithDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{21}
+	return file_starling_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RollbackWithDataResponse) GetChangeSet() string {
@@ -1878,7 +2109,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +2121,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +2134,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{22}
+	return file_starling_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetRequest) GetKind() string {
@@ -1975,7 +2206,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1987,7 +2218,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2000,7 +2231,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{23}
+	return file_starling_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Object) GetKey() *Key {
@@ -2097,7 +2328,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2340,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2353,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{24}
+	return file_starling_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Conflict) GetPath() string {
@@ -2149,7 +2380,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2392,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2405,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{25}
+	return file_starling_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetResponse) GetObjects() []*Object {
@@ -2216,7 +2447,7 @@ type StepStatus struct {
 
 func (x *StepStatus) Reset() {
 	*x = StepStatus{}
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2459,7 @@ func (x *StepStatus) String() string {
 func (*StepStatus) ProtoMessage() {}
 
 func (x *StepStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2472,7 @@ func (x *StepStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepStatus.ProtoReflect.Descriptor instead.
 func (*StepStatus) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{26}
+	return file_starling_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StepStatus) GetStep() string {
@@ -2378,7 +2609,7 @@ type ObjectState struct {
 
 func (x *ObjectState) Reset() {
 	*x = ObjectState{}
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2621,7 @@ func (x *ObjectState) String() string {
 func (*ObjectState) ProtoMessage() {}
 
 func (x *ObjectState) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2634,7 @@ func (x *ObjectState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectState.ProtoReflect.Descriptor instead.
 func (*ObjectState) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{27}
+	return file_starling_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ObjectState) GetObject() *Object {
@@ -2465,7 +2696,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2708,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2721,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{28}
+	return file_starling_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StatusRequest) GetKey() *Key {
@@ -2559,7 +2790,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2571,7 +2802,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2584,7 +2815,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{29}
+	return file_starling_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StatusResponse) GetObjects() []*ObjectState {
@@ -2655,7 +2886,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2667,7 +2898,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2680,7 +2911,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{30}
+	return file_starling_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Traffic) GetWindowMs() int64 {
@@ -2721,7 +2952,7 @@ type TrafficFigures struct {
 
 func (x *TrafficFigures) Reset() {
 	*x = TrafficFigures{}
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2733,7 +2964,7 @@ func (x *TrafficFigures) String() string {
 func (*TrafficFigures) ProtoMessage() {}
 
 func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2746,7 +2977,7 @@ func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrafficFigures.ProtoReflect.Descriptor instead.
 func (*TrafficFigures) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{31}
+	return file_starling_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TrafficFigures) GetPath() string {
@@ -2814,7 +3045,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2826,7 +3057,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2839,7 +3070,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{32}
+	return file_starling_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WhyRequest) GetKey() *Key {
@@ -2859,7 +3090,7 @@ type WhyLink struct {
 
 func (x *WhyLink) Reset() {
 	*x = WhyLink{}
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2871,7 +3102,7 @@ func (x *WhyLink) String() string {
 func (*WhyLink) ProtoMessage() {}
 
 func (x *WhyLink) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2884,7 +3115,7 @@ func (x *WhyLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyLink.ProtoReflect.Descriptor instead.
 func (*WhyLink) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{33}
+	return file_starling_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WhyLink) GetStep() *StepStatus {
@@ -2920,7 +3151,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2932,7 +3163,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2945,7 +3176,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{34}
+	return file_starling_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WhyResponse) GetVerdict() string {
@@ -3036,7 +3267,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +3279,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +3292,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{35}
+	return file_starling_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Fault) GetSentence() string {
@@ -3093,7 +3324,7 @@ type TunnelsRequest struct {
 
 func (x *TunnelsRequest) Reset() {
 	*x = TunnelsRequest{}
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3105,7 +3336,7 @@ func (x *TunnelsRequest) String() string {
 func (*TunnelsRequest) ProtoMessage() {}
 
 func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3118,7 +3349,7 @@ func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsRequest.ProtoReflect.Descriptor instead.
 func (*TunnelsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{36}
+	return file_starling_proto_rawDescGZIP(), []int{39}
 }
 
 type TunnelsResponse struct {
@@ -3132,7 +3363,7 @@ type TunnelsResponse struct {
 
 func (x *TunnelsResponse) Reset() {
 	*x = TunnelsResponse{}
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3375,7 @@ func (x *TunnelsResponse) String() string {
 func (*TunnelsResponse) ProtoMessage() {}
 
 func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3388,7 @@ func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsResponse.ProtoReflect.Descriptor instead.
 func (*TunnelsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{37}
+	return file_starling_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TunnelsResponse) GetPort() uint32 {
@@ -3199,7 +3430,7 @@ type Tunnel struct {
 
 func (x *Tunnel) Reset() {
 	*x = Tunnel{}
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3211,7 +3442,7 @@ func (x *Tunnel) String() string {
 func (*Tunnel) ProtoMessage() {}
 
 func (x *Tunnel) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3224,7 +3455,7 @@ func (x *Tunnel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tunnel.ProtoReflect.Descriptor instead.
 func (*Tunnel) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{38}
+	return file_starling_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Tunnel) GetMachine() string {
@@ -3306,7 +3537,7 @@ type RoundTripsRequest struct {
 
 func (x *RoundTripsRequest) Reset() {
 	*x = RoundTripsRequest{}
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3318,7 +3549,7 @@ func (x *RoundTripsRequest) String() string {
 func (*RoundTripsRequest) ProtoMessage() {}
 
 func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3331,7 +3562,7 @@ func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsRequest.ProtoReflect.Descriptor instead.
 func (*RoundTripsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{39}
+	return file_starling_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RoundTripsRequest) GetMachines() []string {
@@ -3352,7 +3583,7 @@ type RoundTripsResponse struct {
 
 func (x *RoundTripsResponse) Reset() {
 	*x = RoundTripsResponse{}
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3595,7 @@ func (x *RoundTripsResponse) String() string {
 func (*RoundTripsResponse) ProtoMessage() {}
 
 func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3608,7 @@ func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsResponse.ProtoReflect.Descriptor instead.
 func (*RoundTripsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{40}
+	return file_starling_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RoundTripsResponse) GetMachines() []string {
@@ -3413,7 +3644,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3425,7 +3656,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3438,7 +3669,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{41}
+	return file_starling_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RoundTrip) GetFrom() string {
@@ -3476,14 +3707,15 @@ type HistoryRequest struct {
 	NotBy         []string               `protobuf:"bytes,3,rep,name=not_by,json=notBy,proto3" json:"not_by,omitempty"`
 	SinceMs       int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
 	Diff          bool                   `protobuf:"varint,5,opt,name=diff,proto3" json:"diff,omitempty"`
-	Audit         bool                   `protobuf:"varint,6,opt,name=audit,proto3" json:"audit,omitempty"` // list the audit trail: people's changes and other actions
+	Audit         bool                   `protobuf:"varint,6,opt,name=audit,proto3" json:"audit,omitempty"`         // list the audit trail: people's changes and other actions
+	Revisions     bool                   `protobuf:"varint,7,opt,name=revisions,proto3" json:"revisions,omitempty"` // list the revisions of the key's namespace, and no entries
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3495,7 +3727,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3508,7 +3740,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{42}
+	return file_starling_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *HistoryRequest) GetKey() *Key {
@@ -3553,6 +3785,13 @@ func (x *HistoryRequest) GetAudit() bool {
 	return false
 }
 
+func (x *HistoryRequest) GetRevisions() bool {
+	if x != nil {
+		return x.Revisions
+	}
+	return false
+}
+
 type HistoryEntry struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Key       *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -3579,7 +3818,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3591,7 +3830,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3604,7 +3843,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{43}
+	return file_starling_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HistoryEntry) GetKey() *Key {
@@ -3730,14 +3969,15 @@ type HistoryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entries       []*HistoryEntry        `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"` // oldest first
 	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
-	Audit         bool                   `protobuf:"varint,3,opt,name=audit,proto3" json:"audit,omitempty"` // the entries are the audit trail; older peers ignore the request for it
+	Audit         bool                   `protobuf:"varint,3,opt,name=audit,proto3" json:"audit,omitempty"`        // the entries are the audit trail; older peers ignore the request for it
+	Revisions     []*Revision            `protobuf:"bytes,4,rep,name=revisions,proto3" json:"revisions,omitempty"` // oldest first; older peers answer with entries instead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3749,7 +3989,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3762,7 +4002,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{44}
+	return file_starling_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *HistoryResponse) GetEntries() []*HistoryEntry {
@@ -3786,6 +4026,130 @@ func (x *HistoryResponse) GetAudit() bool {
 	return false
 }
 
+func (x *HistoryResponse) GetRevisions() []*Revision {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+// Revision is a change set that has changed the specs of a project.
+type Revision struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	ChangeSet     string                 `protobuf:"bytes,2,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	TimeMs        int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Message       string                 `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
+	Commit        string                 `protobuf:"bytes,6,opt,name=commit,proto3" json:"commit,omitempty"`   // in git; it ends in -dirty if the files had changes
+	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"` // rolling out | works | worked | failed | undone | applied (nobody has judged it)
+	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"` // why it has failed
+	Changes       []*HistoryEntry        `protobuf:"bytes,9,rep,name=changes,proto3" json:"changes,omitempty"`
+	Newest        bool                   `protobuf:"varint,10,opt,name=newest,proto3" json:"newest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revision) Reset() {
+	*x = Revision{}
+	mi := &file_starling_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revision) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revision) ProtoMessage() {}
+
+func (x *Revision) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revision.ProtoReflect.Descriptor instead.
+func (*Revision) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Revision) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Revision) GetChangeSet() string {
+	if x != nil {
+		return x.ChangeSet
+	}
+	return ""
+}
+
+func (x *Revision) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *Revision) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *Revision) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Revision) GetCommit() string {
+	if x != nil {
+		return x.Commit
+	}
+	return ""
+}
+
+func (x *Revision) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *Revision) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+func (x *Revision) GetChanges() []*HistoryEntry {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *Revision) GetNewest() bool {
+	if x != nil {
+		return x.Newest
+	}
+	return false
+}
+
 type EventsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // no name: all objects
@@ -3800,7 +4164,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3812,7 +4176,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3825,7 +4189,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{45}
+	return file_starling_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *EventsRequest) GetKey() *Key {
@@ -3888,7 +4252,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3900,7 +4264,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3913,7 +4277,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{46}
+	return file_starling_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Event) GetKey() *Key {
@@ -3999,7 +4363,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4011,7 +4375,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4024,7 +4388,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{47}
+	return file_starling_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WatchRequest) GetKind() string {
@@ -4070,7 +4434,7 @@ type OverviewRequest struct {
 
 func (x *OverviewRequest) Reset() {
 	*x = OverviewRequest{}
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4082,7 +4446,7 @@ func (x *OverviewRequest) String() string {
 func (*OverviewRequest) ProtoMessage() {}
 
 func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4095,7 +4459,7 @@ func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
 func (*OverviewRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{48}
+	return file_starling_proto_rawDescGZIP(), []int{52}
 }
 
 type OverviewResponse struct {
@@ -4112,7 +4476,7 @@ type OverviewResponse struct {
 
 func (x *OverviewResponse) Reset() {
 	*x = OverviewResponse{}
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4124,7 +4488,7 @@ func (x *OverviewResponse) String() string {
 func (*OverviewResponse) ProtoMessage() {}
 
 func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4137,7 +4501,7 @@ func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewResponse.ProtoReflect.Descriptor instead.
 func (*OverviewResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{49}
+	return file_starling_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *OverviewResponse) GetObjects() []*Summary {
@@ -4204,7 +4568,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4216,7 +4580,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4229,7 +4593,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{50}
+	return file_starling_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Summary) GetObject() *Object {
@@ -4303,7 +4667,7 @@ type PodGroup struct {
 
 func (x *PodGroup) Reset() {
 	*x = PodGroup{}
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4315,7 +4679,7 @@ func (x *PodGroup) String() string {
 func (*PodGroup) ProtoMessage() {}
 
 func (x *PodGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4328,7 +4692,7 @@ func (x *PodGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodGroup.ProtoReflect.Descriptor instead.
 func (*PodGroup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{51}
+	return file_starling_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PodGroup) GetVerdict() string {
@@ -4385,7 +4749,7 @@ type GroupedPod struct {
 
 func (x *GroupedPod) Reset() {
 	*x = GroupedPod{}
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4397,7 +4761,7 @@ func (x *GroupedPod) String() string {
 func (*GroupedPod) ProtoMessage() {}
 
 func (x *GroupedPod) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4410,7 +4774,7 @@ func (x *GroupedPod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupedPod.ProtoReflect.Descriptor instead.
 func (*GroupedPod) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{52}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *GroupedPod) GetName() string {
@@ -4456,7 +4820,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4468,7 +4832,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4481,7 +4845,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{53}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Problem) GetId() string {
@@ -4547,7 +4911,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4559,7 +4923,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4572,7 +4936,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{54}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *LogsRequest) GetKey() *Key {
@@ -4660,7 +5024,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4672,7 +5036,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4685,7 +5049,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{55}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *LogLine) GetTimeNs() int64 {
@@ -4749,7 +5113,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4761,7 +5125,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4774,7 +5138,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -4825,7 +5189,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +5201,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +5214,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -4935,7 +5299,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4947,7 +5311,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4960,7 +5324,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -5001,7 +5365,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5013,7 +5377,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5026,7 +5390,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -5053,7 +5417,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5065,7 +5429,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5078,7 +5442,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -5110,7 +5474,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5122,7 +5486,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5135,7 +5499,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -5192,7 +5556,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5204,7 +5568,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5217,7 +5581,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -5256,7 +5620,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5268,7 +5632,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5281,7 +5645,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 type MachineInfo struct {
@@ -5310,7 +5674,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5322,7 +5686,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5335,7 +5699,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -5475,7 +5839,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5487,7 +5851,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5500,7 +5864,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -5536,7 +5900,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5548,7 +5912,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5561,7 +5925,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -5605,7 +5969,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5617,7 +5981,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5630,7 +5994,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -5680,7 +6044,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5692,7 +6056,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5705,7 +6069,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -5745,7 +6109,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5757,7 +6121,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5770,7 +6134,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -5790,7 +6154,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5802,7 +6166,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5815,7 +6179,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -5842,7 +6206,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5854,7 +6218,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5867,7 +6231,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -5892,7 +6256,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5904,7 +6268,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5917,7 +6281,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 type ResetQuorumResponse struct {
@@ -5929,7 +6293,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5941,7 +6305,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5954,7 +6318,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -5973,7 +6337,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5985,7 +6349,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5998,7 +6362,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -6017,7 +6381,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6029,7 +6393,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6042,7 +6406,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -6061,7 +6425,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6073,7 +6437,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6086,7 +6450,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -6105,7 +6469,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6117,7 +6481,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6130,7 +6494,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -6148,7 +6512,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6160,7 +6524,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6173,7 +6537,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 type Image struct {
@@ -6190,7 +6554,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6202,7 +6566,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6215,7 +6579,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Image) GetName() string {
@@ -6270,7 +6634,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6282,7 +6646,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6295,7 +6659,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -6321,7 +6685,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6333,7 +6697,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6346,7 +6710,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -6377,7 +6741,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6389,7 +6753,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6402,7 +6766,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -6500,7 +6864,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6512,7 +6876,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6525,7 +6889,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -6604,7 +6968,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6616,7 +6980,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6629,7 +6993,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -6677,7 +7041,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6689,7 +7053,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6702,7 +7066,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -6732,7 +7096,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6744,7 +7108,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +7121,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -6807,7 +7171,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +7183,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +7196,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Series) GetName() string {
@@ -6862,7 +7226,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6874,7 +7238,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6887,7 +7251,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -6933,7 +7297,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6945,7 +7309,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6958,7 +7322,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -7028,7 +7392,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7040,7 +7404,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7053,7 +7417,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -7142,7 +7506,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7154,7 +7518,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7167,7 +7531,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -7227,7 +7591,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7239,7 +7603,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7252,7 +7616,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -7280,7 +7644,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7292,7 +7656,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7305,7 +7669,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Finding) GetWhat() string {
@@ -7424,7 +7788,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7436,7 +7800,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7449,7 +7813,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -7486,7 +7850,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7498,7 +7862,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7511,7 +7875,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -7559,7 +7923,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7571,7 +7935,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7584,7 +7948,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -7609,7 +7973,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7621,7 +7985,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7634,7 +7998,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 type DebugResponse struct {
@@ -7648,7 +8012,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7660,7 +8024,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7673,7 +8037,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -7707,7 +8071,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7719,7 +8083,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7732,7 +8096,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -7779,7 +8143,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7791,7 +8155,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7804,7 +8168,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *LoopStep) GetName() string {
@@ -7977,7 +8341,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7989,7 +8353,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8002,7 +8366,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *StepCall) GetSession() string {
@@ -8113,7 +8477,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8125,7 +8489,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8138,7 +8502,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *StepResult) GetSession() string {
@@ -8215,7 +8579,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8227,7 +8591,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8240,7 +8604,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -8265,7 +8629,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8277,7 +8641,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8290,7 +8654,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 type ExplainRequest struct {
@@ -8303,7 +8667,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8315,7 +8679,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8328,7 +8692,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -8358,7 +8722,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8370,7 +8734,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8383,7 +8747,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -8431,7 +8795,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8443,7 +8807,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8456,7 +8820,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -8485,7 +8849,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8497,7 +8861,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8510,7 +8874,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -8552,7 +8916,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8564,7 +8928,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8577,7 +8941,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Release) GetVersion() string {
@@ -8609,7 +8973,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8621,7 +8985,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8634,7 +8998,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 type HealthResponse struct {
@@ -8648,7 +9012,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8660,7 +9024,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8673,7 +9037,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -8708,7 +9072,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8720,7 +9084,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8733,7 +9097,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Check) GetFault() string {
@@ -8765,7 +9129,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8777,7 +9141,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8790,7 +9154,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 type RevealRequest struct {
@@ -8804,7 +9168,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8816,7 +9180,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8829,7 +9193,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -8862,7 +9226,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8874,7 +9238,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8887,7 +9251,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -8909,7 +9273,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8921,7 +9285,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8934,7 +9298,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -8977,7 +9341,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8989,7 +9353,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9002,7 +9366,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -9043,7 +9407,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9055,7 +9419,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9068,7 +9432,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -9094,7 +9458,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9106,7 +9470,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9119,7 +9483,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -9137,7 +9501,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9149,7 +9513,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9162,7 +9526,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{124}
 }
 
 type VolumesResponse struct {
@@ -9175,7 +9539,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9187,7 +9551,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9200,7 +9564,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -9241,7 +9605,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9253,7 +9617,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9266,7 +9630,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -9384,7 +9748,7 @@ type TakeSnapshotRequest struct {
 
 func (x *TakeSnapshotRequest) Reset() {
 	*x = TakeSnapshotRequest{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9396,7 +9760,7 @@ func (x *TakeSnapshotRequest) String() string {
 func (*TakeSnapshotRequest) ProtoMessage() {}
 
 func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9409,7 +9773,7 @@ func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*TakeSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *TakeSnapshotRequest) GetKey() *Key {
@@ -9445,7 +9809,7 @@ type VolumeSnapshot struct {
 
 func (x *VolumeSnapshot) Reset() {
 	*x = VolumeSnapshot{}
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9457,7 +9821,7 @@ func (x *VolumeSnapshot) String() string {
 func (*VolumeSnapshot) ProtoMessage() {}
 
 func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9470,7 +9834,7 @@ func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
 func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{124}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *VolumeSnapshot) GetKey() *Key {
@@ -9551,7 +9915,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9563,7 +9927,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9576,7 +9940,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{125}
+	return file_starling_proto_rawDescGZIP(), []int{129}
 }
 
 type BackupsRequest struct {
@@ -9592,7 +9956,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9604,7 +9968,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9617,7 +9981,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{126}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -9665,7 +10029,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9677,7 +10041,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9690,7 +10054,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{127}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -9718,7 +10082,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9730,7 +10094,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9743,7 +10107,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -9777,7 +10141,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9789,7 +10153,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9802,7 +10166,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *UserRole) GetRole() string {
@@ -9830,7 +10194,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9842,7 +10206,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9855,7 +10219,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{130}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -9896,7 +10260,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9908,7 +10272,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9921,7 +10285,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{131}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -9999,7 +10363,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10011,7 +10375,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10024,7 +10388,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -10071,7 +10435,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10083,7 +10447,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10096,7 +10460,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *UserInfo) GetName() string {
@@ -10163,7 +10527,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10175,7 +10539,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10188,7 +10552,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 type UsersResponse struct {
@@ -10202,7 +10566,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10214,7 +10578,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10227,7 +10591,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -10265,7 +10629,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10277,7 +10641,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10290,7 +10654,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -10339,7 +10703,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10351,7 +10715,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10364,7 +10728,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -10397,7 +10761,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10409,7 +10773,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10422,7 +10786,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -10440,7 +10804,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10452,7 +10816,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10465,7 +10829,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 type WakePodRequest struct {
@@ -10478,7 +10842,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10490,7 +10854,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10503,7 +10867,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -10528,7 +10892,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10540,7 +10904,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10553,7 +10917,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -10594,14 +10958,16 @@ const file_starling_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x12\n" +
 	"\x04mode\x18\x02 \x01(\tR\x04mode\x12\x12\n" +
 	"\x04skip\x18\x03 \x03(\tR\x04skip\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xa6\x01\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xd9\x01\n" +
 	"\fApplyRequest\x12'\n" +
 	"\x05edits\x18\x01 \x03(\v2\x11.starling.v1.EditR\x05edits\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\tR\x06author\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\bR\bsnapshot\x12\x1f\n" +
 	"\vno_snapshot\x18\x05 \x01(\bR\n" +
-	"noSnapshot\"\xb5\x01\n" +
+	"noSnapshot\x12\x16\n" +
+	"\x06commit\x18\x06 \x01(\tR\x06commit\x12\x19\n" +
+	"\btrial_ms\x18\a \x01(\x03R\atrialMs\"\xb5\x01\n" +
 	"\aOutcome\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -10713,7 +11079,25 @@ const file_starling_proto_rawDesc = "" +
 	"change_set\x18\x03 \x01(\tR\tchangeSet\x12\x18\n" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
 	"\x06author\x18\x05 \x01(\tR\x06author\x12$\n" +
-	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\"g\n" +
+	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\"}\n" +
+	"\x13FailRevisionRequest\x12\x1d\n" +
+	"\n" +
+	"change_set\x18\x01 \x01(\tR\tchangeSet\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x17\n" +
+	"\ago_back\x18\x03 \x01(\bR\x06goBack\x12\x16\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\"\x94\x01\n" +
+	"\x14FailRevisionResponse\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06undone\x18\x02 \x01(\bR\x06undone\x124\n" +
+	"\aapplied\x18\x03 \x01(\v2\x1a.starling.v1.ApplyResponseR\aapplied\x12\x16\n" +
+	"\x06report\x18\x04 \x01(\tR\x06report\"\xa1\x01\n" +
+	"\rUpdateRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\x12\x1f\n" +
+	"\vno_snapshot\x18\x04 \x01(\bR\n" +
+	"noSnapshot\x12\x19\n" +
+	"\btrial_ms\x18\x05 \x01(\x03R\atrialMs\"g\n" +
 	"\x17RollbackWithDataRequest\x128\n" +
 	"\brollback\x18\x01 \x01(\v2\x1c.starling.v1.RollbackRequestR\brollback\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\bR\x04plan\"\xb3\x02\n" +
@@ -10878,14 +11262,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x0e\n" +
 	"\x02ms\x18\x03 \x01(\x01R\x02ms\x12\x1c\n" +
-	"\testimated\x18\x04 \x01(\bR\testimated\"\xa0\x01\n" +
+	"\testimated\x18\x04 \x01(\bR\testimated\"\xbe\x01\n" +
 	"\x0eHistoryRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x03(\tR\x02by\x12\x15\n" +
 	"\x06not_by\x18\x03 \x03(\tR\x05notBy\x12\x19\n" +
 	"\bsince_ms\x18\x04 \x01(\x03R\asinceMs\x12\x12\n" +
 	"\x04diff\x18\x05 \x01(\bR\x04diff\x12\x14\n" +
-	"\x05audit\x18\x06 \x01(\bR\x05audit\"\xe2\x03\n" +
+	"\x05audit\x18\x06 \x01(\bR\x05audit\x12\x1c\n" +
+	"\trevisions\x18\a \x01(\bR\trevisions\"\xe2\x03\n" +
 	"\fHistoryEntry\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\tR\x03rev\x12\x16\n" +
@@ -10905,11 +11290,25 @@ const file_starling_proto_rawDesc = "" +
 	"\x03via\x18\x0e \x01(\tR\x03via\x12.\n" +
 	"\tsnapshots\x18\x0f \x03(\v2\x10.starling.v1.KeyR\tsnapshots\x12\x18\n" +
 	"\afailure\x18\x10 \x01(\tR\afailure\x12\x18\n" +
-	"\achanges\x18\x11 \x01(\tR\achanges\"\x83\x01\n" +
+	"\achanges\x18\x11 \x01(\tR\achanges\"\xb8\x01\n" +
 	"\x0fHistoryResponse\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.starling.v1.HistoryEntryR\aentries\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x14\n" +
-	"\x05audit\x18\x03 \x01(\bR\x05audit\"\xa1\x01\n" +
+	"\x05audit\x18\x03 \x01(\bR\x05audit\x123\n" +
+	"\trevisions\x18\x04 \x03(\v2\x15.starling.v1.RevisionR\trevisions\"\xa5\x02\n" +
+	"\bRevision\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x12\x1d\n" +
+	"\n" +
+	"change_set\x18\x02 \x01(\tR\tchangeSet\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\x12\x17\n" +
+	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x18\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\x12\x16\n" +
+	"\x06commit\x18\x06 \x01(\tR\x06commit\x12\x18\n" +
+	"\aoutcome\x18\a \x01(\tR\aoutcome\x12\x18\n" +
+	"\afailure\x18\b \x01(\tR\afailure\x123\n" +
+	"\achanges\x18\t \x03(\v2\x19.starling.v1.HistoryEntryR\achanges\x12\x16\n" +
+	"\x06newest\x18\n" +
+	" \x01(\bR\x06newest\"\xa1\x01\n" +
 	"\rEventsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x16\n" +
 	"\x06follow\x18\x02 \x01(\bR\x06follow\x12\x12\n" +
@@ -11498,13 +11897,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xba\x1f\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xd1 \n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
 	"\bPlanLoss\x12\x1c.starling.v1.PlanLossRequest\x1a\x1d.starling.v1.PlanLossResponse\x12D\n" +
 	"\bRollback\x12\x1c.starling.v1.RollbackRequest\x1a\x1a.starling.v1.ApplyResponse\x12_\n" +
-	"\x10RollbackWithData\x12$.starling.v1.RollbackWithDataRequest\x1a%.starling.v1.RollbackWithDataResponse\x128\n" +
+	"\x10RollbackWithData\x12$.starling.v1.RollbackWithDataRequest\x1a%.starling.v1.RollbackWithDataResponse\x12S\n" +
+	"\fFailRevision\x12 .starling.v1.FailRevisionRequest\x1a!.starling.v1.FailRevisionResponse\x12@\n" +
+	"\x06Update\x12\x1a.starling.v1.UpdateRequest\x1a\x1a.starling.v1.ApplyResponse\x128\n" +
 	"\x03Get\x12\x17.starling.v1.GetRequest\x1a\x18.starling.v1.GetResponse\x12A\n" +
 	"\x06Status\x12\x1a.starling.v1.StatusRequest\x1a\x1b.starling.v1.StatusResponse\x128\n" +
 	"\x03Why\x12\x17.starling.v1.WhyRequest\x1a\x18.starling.v1.WhyResponse\x12D\n" +
@@ -11575,7 +11976,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 158)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 162)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(*Key)(nil),                      // 1: starling.v1.Key
@@ -11598,162 +11999,166 @@ var file_starling_proto_goTypes = []any{
 	(*Loss)(nil),                     // 18: starling.v1.Loss
 	(*LossStatement)(nil),            // 19: starling.v1.LossStatement
 	(*RollbackRequest)(nil),          // 20: starling.v1.RollbackRequest
-	(*RollbackWithDataRequest)(nil),  // 21: starling.v1.RollbackWithDataRequest
-	(*RollbackWithDataResponse)(nil), // 22: starling.v1.RollbackWithDataResponse
-	(*GetRequest)(nil),               // 23: starling.v1.GetRequest
-	(*Object)(nil),                   // 24: starling.v1.Object
-	(*Conflict)(nil),                 // 25: starling.v1.Conflict
-	(*GetResponse)(nil),              // 26: starling.v1.GetResponse
-	(*StepStatus)(nil),               // 27: starling.v1.StepStatus
-	(*ObjectState)(nil),              // 28: starling.v1.ObjectState
-	(*StatusRequest)(nil),            // 29: starling.v1.StatusRequest
-	(*StatusResponse)(nil),           // 30: starling.v1.StatusResponse
-	(*Traffic)(nil),                  // 31: starling.v1.Traffic
-	(*TrafficFigures)(nil),           // 32: starling.v1.TrafficFigures
-	(*WhyRequest)(nil),               // 33: starling.v1.WhyRequest
-	(*WhyLink)(nil),                  // 34: starling.v1.WhyLink
-	(*WhyResponse)(nil),              // 35: starling.v1.WhyResponse
-	(*Fault)(nil),                    // 36: starling.v1.Fault
-	(*TunnelsRequest)(nil),           // 37: starling.v1.TunnelsRequest
-	(*TunnelsResponse)(nil),          // 38: starling.v1.TunnelsResponse
-	(*Tunnel)(nil),                   // 39: starling.v1.Tunnel
-	(*RoundTripsRequest)(nil),        // 40: starling.v1.RoundTripsRequest
-	(*RoundTripsResponse)(nil),       // 41: starling.v1.RoundTripsResponse
-	(*RoundTrip)(nil),                // 42: starling.v1.RoundTrip
-	(*HistoryRequest)(nil),           // 43: starling.v1.HistoryRequest
-	(*HistoryEntry)(nil),             // 44: starling.v1.HistoryEntry
-	(*HistoryResponse)(nil),          // 45: starling.v1.HistoryResponse
-	(*EventsRequest)(nil),            // 46: starling.v1.EventsRequest
-	(*Event)(nil),                    // 47: starling.v1.Event
-	(*WatchRequest)(nil),             // 48: starling.v1.WatchRequest
-	(*OverviewRequest)(nil),          // 49: starling.v1.OverviewRequest
-	(*OverviewResponse)(nil),         // 50: starling.v1.OverviewResponse
-	(*Summary)(nil),                  // 51: starling.v1.Summary
-	(*PodGroup)(nil),                 // 52: starling.v1.PodGroup
-	(*GroupedPod)(nil),               // 53: starling.v1.GroupedPod
-	(*Problem)(nil),                  // 54: starling.v1.Problem
-	(*LogsRequest)(nil),              // 55: starling.v1.LogsRequest
-	(*LogLine)(nil),                  // 56: starling.v1.LogLine
-	(*ExecInput)(nil),                // 57: starling.v1.ExecInput
-	(*ExecStart)(nil),                // 58: starling.v1.ExecStart
-	(*CopyStart)(nil),                // 59: starling.v1.CopyStart
-	(*CopyData)(nil),                 // 60: starling.v1.CopyData
-	(*TerminalSize)(nil),             // 61: starling.v1.TerminalSize
-	(*ExecOutput)(nil),               // 62: starling.v1.ExecOutput
-	(*ForwardData)(nil),              // 63: starling.v1.ForwardData
-	(*MachinesRequest)(nil),          // 64: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),              // 65: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),         // 66: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),            // 67: starling.v1.InviteRequest
-	(*InviteResponse)(nil),           // 68: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),     // 69: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil),    // 70: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),     // 71: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil),    // 72: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),       // 73: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),      // 74: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                    // 75: starling.v1.Chunk
-	(*ExportImageRequest)(nil),       // 76: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),               // 77: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),      // 78: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),            // 79: starling.v1.ImagesRequest
-	(*Image)(nil),                    // 80: starling.v1.Image
-	(*ImagesResponse)(nil),           // 81: starling.v1.ImagesResponse
-	(*TopRequest)(nil),               // 82: starling.v1.TopRequest
-	(*ContainerUsage)(nil),           // 83: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),             // 84: starling.v1.MachineUsage
-	(*TopResponse)(nil),              // 85: starling.v1.TopResponse
-	(*SeriesRequest)(nil),            // 86: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),           // 87: starling.v1.SeriesResponse
-	(*Series)(nil),                   // 88: starling.v1.Series
-	(*HistoryQuery)(nil),             // 89: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),           // 90: starling.v1.MeasureRequest
-	(*Measurements)(nil),             // 91: starling.v1.Measurements
-	(*RequestCounts)(nil),            // 92: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),            // 93: starling.v1.DoctorRequest
-	(*Finding)(nil),                  // 94: starling.v1.Finding
-	(*ObserveRequest)(nil),           // 95: starling.v1.ObserveRequest
-	(*Observations)(nil),             // 96: starling.v1.Observations
-	(*DoctorResponse)(nil),           // 97: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),             // 98: starling.v1.DebugRequest
-	(*DebugResponse)(nil),            // 99: starling.v1.DebugResponse
-	(*AttachRequest)(nil),            // 100: starling.v1.AttachRequest
-	(*LoopStep)(nil),                 // 101: starling.v1.LoopStep
-	(*StepCall)(nil),                 // 102: starling.v1.StepCall
-	(*StepResult)(nil),               // 103: starling.v1.StepResult
-	(*ChildSpec)(nil),                // 104: starling.v1.ChildSpec
-	(*FinishResponse)(nil),           // 105: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),           // 106: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),          // 107: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),            // 108: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),           // 109: starling.v1.VerifyResponse
-	(*Release)(nil),                  // 110: starling.v1.Release
-	(*HealthRequest)(nil),            // 111: starling.v1.HealthRequest
-	(*HealthResponse)(nil),           // 112: starling.v1.HealthResponse
-	(*Check)(nil),                    // 113: starling.v1.Check
-	(*BackupRequest)(nil),            // 114: starling.v1.BackupRequest
-	(*RevealRequest)(nil),            // 115: starling.v1.RevealRequest
-	(*RevealResponse)(nil),           // 116: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),       // 117: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),      // 118: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),      // 119: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),     // 120: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),           // 121: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),          // 122: starling.v1.VolumesResponse
-	(*VolumeData)(nil),               // 123: starling.v1.VolumeData
-	(*TakeSnapshotRequest)(nil),      // 124: starling.v1.TakeSnapshotRequest
-	(*VolumeSnapshot)(nil),           // 125: starling.v1.VolumeSnapshot
-	(*DiscardDataResponse)(nil),      // 126: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),           // 127: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 128: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 129: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 130: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 131: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 132: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 133: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 134: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 135: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 136: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 137: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 138: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 139: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 140: starling.v1.AwaitRequestsResponse
-	(*WakePodRequest)(nil),           // 141: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 142: starling.v1.WakePodResponse
-	nil,                              // 143: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 144: starling.v1.Edit.FieldsEntry
-	nil,                              // 145: starling.v1.Object.FieldsEntry
-	nil,                              // 146: starling.v1.Object.StatusEntry
-	nil,                              // 147: starling.v1.Traffic.MissingEntry
-	nil,                              // 148: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 149: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 150: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 151: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 152: starling.v1.Finding.FiguresEntry
-	nil,                              // 153: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 154: starling.v1.StepCall.FieldsEntry
-	nil,                              // 155: starling.v1.StepCall.PreviousEntry
-	nil,                              // 156: starling.v1.StepResult.OutputsEntry
-	nil,                              // 157: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 158: starling.v1.HealthResponse.ChecksEntry
+	(*FailRevisionRequest)(nil),      // 21: starling.v1.FailRevisionRequest
+	(*FailRevisionResponse)(nil),     // 22: starling.v1.FailRevisionResponse
+	(*UpdateRequest)(nil),            // 23: starling.v1.UpdateRequest
+	(*RollbackWithDataRequest)(nil),  // 24: starling.v1.RollbackWithDataRequest
+	(*RollbackWithDataResponse)(nil), // 25: starling.v1.RollbackWithDataResponse
+	(*GetRequest)(nil),               // 26: starling.v1.GetRequest
+	(*Object)(nil),                   // 27: starling.v1.Object
+	(*Conflict)(nil),                 // 28: starling.v1.Conflict
+	(*GetResponse)(nil),              // 29: starling.v1.GetResponse
+	(*StepStatus)(nil),               // 30: starling.v1.StepStatus
+	(*ObjectState)(nil),              // 31: starling.v1.ObjectState
+	(*StatusRequest)(nil),            // 32: starling.v1.StatusRequest
+	(*StatusResponse)(nil),           // 33: starling.v1.StatusResponse
+	(*Traffic)(nil),                  // 34: starling.v1.Traffic
+	(*TrafficFigures)(nil),           // 35: starling.v1.TrafficFigures
+	(*WhyRequest)(nil),               // 36: starling.v1.WhyRequest
+	(*WhyLink)(nil),                  // 37: starling.v1.WhyLink
+	(*WhyResponse)(nil),              // 38: starling.v1.WhyResponse
+	(*Fault)(nil),                    // 39: starling.v1.Fault
+	(*TunnelsRequest)(nil),           // 40: starling.v1.TunnelsRequest
+	(*TunnelsResponse)(nil),          // 41: starling.v1.TunnelsResponse
+	(*Tunnel)(nil),                   // 42: starling.v1.Tunnel
+	(*RoundTripsRequest)(nil),        // 43: starling.v1.RoundTripsRequest
+	(*RoundTripsResponse)(nil),       // 44: starling.v1.RoundTripsResponse
+	(*RoundTrip)(nil),                // 45: starling.v1.RoundTrip
+	(*HistoryRequest)(nil),           // 46: starling.v1.HistoryRequest
+	(*HistoryEntry)(nil),             // 47: starling.v1.HistoryEntry
+	(*HistoryResponse)(nil),          // 48: starling.v1.HistoryResponse
+	(*Revision)(nil),                 // 49: starling.v1.Revision
+	(*EventsRequest)(nil),            // 50: starling.v1.EventsRequest
+	(*Event)(nil),                    // 51: starling.v1.Event
+	(*WatchRequest)(nil),             // 52: starling.v1.WatchRequest
+	(*OverviewRequest)(nil),          // 53: starling.v1.OverviewRequest
+	(*OverviewResponse)(nil),         // 54: starling.v1.OverviewResponse
+	(*Summary)(nil),                  // 55: starling.v1.Summary
+	(*PodGroup)(nil),                 // 56: starling.v1.PodGroup
+	(*GroupedPod)(nil),               // 57: starling.v1.GroupedPod
+	(*Problem)(nil),                  // 58: starling.v1.Problem
+	(*LogsRequest)(nil),              // 59: starling.v1.LogsRequest
+	(*LogLine)(nil),                  // 60: starling.v1.LogLine
+	(*ExecInput)(nil),                // 61: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 62: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 63: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 64: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 65: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 66: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 67: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 68: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 69: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 70: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 71: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 72: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 73: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 74: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 75: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 76: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 77: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 78: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 79: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 80: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 81: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 82: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 83: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 84: starling.v1.Image
+	(*ImagesResponse)(nil),           // 85: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 86: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 87: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 88: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 89: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 90: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 91: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 92: starling.v1.Series
+	(*HistoryQuery)(nil),             // 93: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 94: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 95: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 96: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 97: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 98: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 99: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 100: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 101: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 102: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 103: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 104: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 105: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 106: starling.v1.StepCall
+	(*StepResult)(nil),               // 107: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 108: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 109: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 110: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 111: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 112: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 113: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 114: starling.v1.Release
+	(*HealthRequest)(nil),            // 115: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 116: starling.v1.HealthResponse
+	(*Check)(nil),                    // 117: starling.v1.Check
+	(*BackupRequest)(nil),            // 118: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 119: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 120: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 121: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 122: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 123: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 124: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 125: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 126: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 127: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 128: starling.v1.TakeSnapshotRequest
+	(*VolumeSnapshot)(nil),           // 129: starling.v1.VolumeSnapshot
+	(*DiscardDataResponse)(nil),      // 130: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),           // 131: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 132: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 133: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 134: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 135: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 136: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 137: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 138: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 139: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 140: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 141: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 142: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 143: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 144: starling.v1.AwaitRequestsResponse
+	(*WakePodRequest)(nil),           // 145: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 146: starling.v1.WakePodResponse
+	nil,                              // 147: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 148: starling.v1.Edit.FieldsEntry
+	nil,                              // 149: starling.v1.Object.FieldsEntry
+	nil,                              // 150: starling.v1.Object.StatusEntry
+	nil,                              // 151: starling.v1.Traffic.MissingEntry
+	nil,                              // 152: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 153: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 154: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 155: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 156: starling.v1.Finding.FiguresEntry
+	nil,                              // 157: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 158: starling.v1.StepCall.FieldsEntry
+	nil,                              // 159: starling.v1.StepCall.PreviousEntry
+	nil,                              // 160: starling.v1.StepResult.OutputsEntry
+	nil,                              // 161: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 162: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	143, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	147, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	144, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	148, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
 	6,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
 	2,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	125, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	129, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	1,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
 	9,   // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
 	8,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
 	10,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
 	2,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	125, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	129, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	1,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
 	13,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
 	14,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
@@ -11764,253 +12169,261 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
 	1,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	1,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
-	20,  // 26: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	125, // 27: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	6,   // 28: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
-	1,   // 29: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
-	7,   // 30: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
-	1,   // 31: starling.v1.Object.key:type_name -> starling.v1.Key
-	145, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	146, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	25,  // 34: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	24,  // 35: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
-	2,   // 36: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	24,  // 37: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	27,  // 38: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	94,  // 39: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
-	1,   // 40: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	28,  // 41: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
-	2,   // 42: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	31,  // 43: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	54,  // 44: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
-	51,  // 45: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
-	32,  // 46: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	147, // 47: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
-	1,   // 48: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	27,  // 49: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	34,  // 50: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	2,   // 51: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	36,  // 52: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	94,  // 53: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	94,  // 54: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	39,  // 55: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	42,  // 56: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
-	2,   // 57: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
-	1,   // 58: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	1,   // 59: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	9,   // 60: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	1,   // 61: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
-	44,  // 62: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	2,   // 63: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	1,   // 64: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	1,   // 65: starling.v1.Event.key:type_name -> starling.v1.Key
-	51,  // 66: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	54,  // 67: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	65,  // 68: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 69: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	24,  // 70: starling.v1.Summary.object:type_name -> starling.v1.Object
-	52,  // 71: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	53,  // 72: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	94,  // 73: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	54,  // 74: starling.v1.Problem.effects:type_name -> starling.v1.Problem
-	1,   // 75: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	148, // 76: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	58,  // 77: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	61,  // 78: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 79: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	61,  // 80: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 81: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	59,  // 82: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 83: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
-	1,   // 84: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	149, // 85: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	65,  // 86: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 87: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 88: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 89: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 90: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	80,  // 91: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 92: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 93: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	83,  // 94: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 95: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	123, // 96: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	84,  // 97: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 98: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	88,  // 99: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	150, // 100: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 101: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 102: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 103: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 104: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	151, // 105: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	89,  // 106: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	92,  // 107: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	83,  // 108: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	56,  // 109: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	88,  // 110: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 111: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 112: starling.v1.Finding.object:type_name -> starling.v1.Key
-	152, // 113: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	96,  // 114: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	1,   // 115: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	94,  // 116: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	94,  // 117: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 118: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	153, // 119: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 120: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	101, // 121: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 122: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	154, // 123: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	155, // 124: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	156, // 125: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	104, // 126: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	157, // 127: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 128: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 129: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	158, // 130: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 131: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 132: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 133: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 134: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	123, // 135: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 136: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 137: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 138: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 139: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	1,   // 140: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 141: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	129, // 142: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	130, // 143: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	130, // 144: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	134, // 145: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 146: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	130, // 147: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	134, // 148: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 149: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 150: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	113, // 151: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 152: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 153: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 154: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	20,  // 155: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	21,  // 156: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 157: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	29,  // 158: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	33,  // 159: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	43,  // 160: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	46,  // 161: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	48,  // 162: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	49,  // 163: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	55,  // 164: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	57,  // 165: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	57,  // 166: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	60,  // 167: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	63,  // 168: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	64,  // 169: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	67,  // 170: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	69,  // 171: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	71,  // 172: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	73,  // 173: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	131, // 174: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	132, // 175: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	135, // 176: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	137, // 177: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	75,  // 178: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	79,  // 179: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	76,  // 180: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	78,  // 181: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	82,  // 182: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	86,  // 183: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	90,  // 184: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	37,  // 185: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	40,  // 186: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	93,  // 187: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	95,  // 188: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	139, // 189: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	141, // 190: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	12,  // 191: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	108, // 192: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	106, // 193: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	100, // 194: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	103, // 195: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	75,  // 196: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	110, // 197: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	111, // 198: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	114, // 199: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	115, // 200: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	117, // 201: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	119, // 202: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	121, // 203: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	75,  // 204: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	75,  // 205: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	127, // 206: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 207: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 208: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 209: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 210: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 211: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 212: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 213: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 214: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 215: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 216: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 217: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 218: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 219: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 220: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 221: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 222: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 223: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	62,  // 224: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	60,  // 225: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 226: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 227: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 228: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 229: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 230: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 231: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 232: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 233: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 234: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 235: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 236: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 237: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 238: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 239: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 240: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 241: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 242: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 243: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 244: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 245: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 246: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	140, // 247: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	142, // 248: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	15,  // 249: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 250: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 251: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 252: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 253: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 254: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 255: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 256: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 257: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 258: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 259: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 260: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 261: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 262: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	75,  // 263: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	128, // 264: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 265: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 266: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 267: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	210, // [210:268] is the sub-list for method output_type
-	152, // [152:210] is the sub-list for method input_type
-	152, // [152:152] is the sub-list for extension type_name
-	152, // [152:152] is the sub-list for extension extendee
-	0,   // [0:152] is the sub-list for field type_name
+	7,   // 26: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
+	1,   // 27: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
+	20,  // 28: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
+	129, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	6,   // 30: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
+	1,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
+	7,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
+	1,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
+	149, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	150, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	28,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	27,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	2,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
+	27,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	30,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	98,  // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	1,   // 42: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
+	31,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	2,   // 44: starling.v1.StatusResponse.view:type_name -> starling.v1.View
+	34,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
+	58,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	55,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
+	35,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	151, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	1,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	30,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	37,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	2,   // 53: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	39,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	98,  // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	98,  // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	42,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	45,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	2,   // 59: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
+	1,   // 60: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	1,   // 61: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	9,   // 62: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	1,   // 63: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
+	47,  // 64: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	2,   // 65: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	49,  // 66: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
+	47,  // 67: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
+	1,   // 68: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	1,   // 69: starling.v1.Event.key:type_name -> starling.v1.Key
+	55,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	58,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	69,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 73: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	27,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
+	56,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	57,  // 76: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	98,  // 77: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	58,  // 78: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	1,   // 79: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	152, // 80: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	62,  // 81: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	65,  // 82: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 83: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	65,  // 84: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 85: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	63,  // 86: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 87: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	1,   // 88: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	153, // 89: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	69,  // 90: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 91: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 92: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 93: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 94: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	84,  // 95: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 96: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 97: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	87,  // 98: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 99: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	127, // 100: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	88,  // 101: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 102: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	92,  // 103: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	154, // 104: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 105: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 106: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 107: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 108: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	155, // 109: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	93,  // 110: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	96,  // 111: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	87,  // 112: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	60,  // 113: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	92,  // 114: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 115: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 116: starling.v1.Finding.object:type_name -> starling.v1.Key
+	156, // 117: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	100, // 118: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	1,   // 119: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	98,  // 120: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	98,  // 121: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 122: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	157, // 123: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 124: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	105, // 125: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 126: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	158, // 127: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	159, // 128: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	160, // 129: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	108, // 130: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	161, // 131: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 132: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 133: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	162, // 134: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 135: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 136: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 137: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 138: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	127, // 139: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 140: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 141: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 142: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 143: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	1,   // 144: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 145: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	133, // 146: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	134, // 147: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	134, // 148: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	138, // 149: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 150: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	134, // 151: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	138, // 152: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 153: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 154: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	117, // 155: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 156: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 157: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 158: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	20,  // 159: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	24,  // 160: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	21,  // 161: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	23,  // 162: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	26,  // 163: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	32,  // 164: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	36,  // 165: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	46,  // 166: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	50,  // 167: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	52,  // 168: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	53,  // 169: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	59,  // 170: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	61,  // 171: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	61,  // 172: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	64,  // 173: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	67,  // 174: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	68,  // 175: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	71,  // 176: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	73,  // 177: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	75,  // 178: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	77,  // 179: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	135, // 180: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	136, // 181: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	139, // 182: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	141, // 183: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	79,  // 184: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	83,  // 185: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	80,  // 186: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	82,  // 187: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	86,  // 188: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	90,  // 189: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	94,  // 190: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	40,  // 191: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	43,  // 192: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	97,  // 193: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	99,  // 194: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	143, // 195: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	145, // 196: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	12,  // 197: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	112, // 198: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	110, // 199: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	104, // 200: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	107, // 201: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	79,  // 202: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	114, // 203: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	115, // 204: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	118, // 205: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	119, // 206: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	121, // 207: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	123, // 208: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	125, // 209: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	79,  // 210: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	79,  // 211: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	131, // 212: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	127, // 213: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	128, // 214: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	102, // 215: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 216: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 217: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 218: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 219: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	25,  // 220: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	22,  // 221: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	7,   // 222: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	29,  // 223: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	33,  // 224: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	38,  // 225: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	48,  // 226: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	51,  // 227: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	31,  // 228: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	54,  // 229: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	60,  // 230: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	66,  // 231: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	66,  // 232: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	64,  // 233: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	67,  // 234: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	70,  // 235: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	72,  // 236: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	74,  // 237: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	76,  // 238: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	78,  // 239: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	137, // 240: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	137, // 241: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	140, // 242: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	142, // 243: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	85,  // 244: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	85,  // 245: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	81,  // 246: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	85,  // 247: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	89,  // 248: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	91,  // 249: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	95,  // 250: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	41,  // 251: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	44,  // 252: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	101, // 253: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	100, // 254: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	144, // 255: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	146, // 256: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	15,  // 257: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	113, // 258: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	111, // 259: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	106, // 260: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	109, // 261: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	114, // 262: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	79,  // 263: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	116, // 264: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	79,  // 265: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	120, // 266: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	122, // 267: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	124, // 268: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	126, // 269: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	79,  // 270: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	79,  // 271: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	132, // 272: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	130, // 273: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	129, // 274: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	103, // 275: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	216, // [216:276] is the sub-list for method output_type
+	156, // [156:216] is the sub-list for method input_type
+	156, // [156:156] is the sub-list for extension type_name
+	156, // [156:156] is the sub-list for extension extendee
+	0,   // [0:156] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -12024,7 +12437,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   158,
+			NumMessages:   162,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -48,6 +48,10 @@ const (
 	// StarlingRollbackWithDataProcedure is the fully-qualified name of the Starling's RollbackWithData
 	// RPC.
 	StarlingRollbackWithDataProcedure = "/starling.v1.Starling/RollbackWithData"
+	// StarlingFailRevisionProcedure is the fully-qualified name of the Starling's FailRevision RPC.
+	StarlingFailRevisionProcedure = "/starling.v1.Starling/FailRevision"
+	// StarlingUpdateProcedure is the fully-qualified name of the Starling's Update RPC.
+	StarlingUpdateProcedure = "/starling.v1.Starling/Update"
 	// StarlingGetProcedure is the fully-qualified name of the Starling's Get RPC.
 	StarlingGetProcedure = "/starling.v1.Starling/Get"
 	// StarlingStatusProcedure is the fully-qualified name of the Starling's Status RPC.
@@ -168,6 +172,10 @@ type StarlingClient interface {
 	Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error)
 	// Undoes a change set that took snapshots, and lets its volumes continue from them.
 	RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error)
+	// FailRevision records that the rollout of a change set has failed, and may undo it. A repeated call changes nothing.
+	FailRevision(context.Context, *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error)
+	// Update gives the containers of a project the images that their tags have now, as one change set on trial.
+	Update(context.Context, *v1.UpdateRequest) (*v1.ApplyResponse, error)
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
 	// Status tells where each step of an object stands; without an object, the cluster.
 	Status(context.Context, *v1.StatusRequest) (*v1.StatusResponse, error)
@@ -312,6 +320,18 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			httpClient,
 			baseURL+StarlingRollbackWithDataProcedure,
 			connect.WithSchema(starlingMethods.ByName("RollbackWithData")),
+			connect.WithClientOptions(opts...),
+		),
+		failRevision: connect.NewClient[v1.FailRevisionRequest, v1.FailRevisionResponse](
+			httpClient,
+			baseURL+StarlingFailRevisionProcedure,
+			connect.WithSchema(starlingMethods.ByName("FailRevision")),
+			connect.WithClientOptions(opts...),
+		),
+		update: connect.NewClient[v1.UpdateRequest, v1.ApplyResponse](
+			httpClient,
+			baseURL+StarlingUpdateProcedure,
+			connect.WithSchema(starlingMethods.ByName("Update")),
 			connect.WithClientOptions(opts...),
 		),
 		get: connect.NewClient[v1.GetRequest, v1.GetResponse](
@@ -642,6 +662,8 @@ type starlingClient struct {
 	planLoss         *connect.Client[v1.PlanLossRequest, v1.PlanLossResponse]
 	rollback         *connect.Client[v1.RollbackRequest, v1.ApplyResponse]
 	rollbackWithData *connect.Client[v1.RollbackWithDataRequest, v1.RollbackWithDataResponse]
+	failRevision     *connect.Client[v1.FailRevisionRequest, v1.FailRevisionResponse]
+	update           *connect.Client[v1.UpdateRequest, v1.ApplyResponse]
 	get              *connect.Client[v1.GetRequest, v1.GetResponse]
 	status           *connect.Client[v1.StatusRequest, v1.StatusResponse]
 	why              *connect.Client[v1.WhyRequest, v1.WhyResponse]
@@ -736,6 +758,24 @@ func (c *starlingClient) Rollback(ctx context.Context, req *v1.RollbackRequest) 
 // RollbackWithData calls starling.v1.Starling.RollbackWithData.
 func (c *starlingClient) RollbackWithData(ctx context.Context, req *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error) {
 	response, err := c.rollbackWithData.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// FailRevision calls starling.v1.Starling.FailRevision.
+func (c *starlingClient) FailRevision(ctx context.Context, req *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error) {
+	response, err := c.failRevision.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Update calls starling.v1.Starling.Update.
+func (c *starlingClient) Update(ctx context.Context, req *v1.UpdateRequest) (*v1.ApplyResponse, error) {
+	response, err := c.update.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1167,6 +1207,10 @@ type StarlingHandler interface {
 	Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error)
 	// Undoes a change set that took snapshots, and lets its volumes continue from them.
 	RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error)
+	// FailRevision records that the rollout of a change set has failed, and may undo it. A repeated call changes nothing.
+	FailRevision(context.Context, *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error)
+	// Update gives the containers of a project the images that their tags have now, as one change set on trial.
+	Update(context.Context, *v1.UpdateRequest) (*v1.ApplyResponse, error)
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
 	// Status tells where each step of an object stands; without an object, the cluster.
 	Status(context.Context, *v1.StatusRequest) (*v1.StatusResponse, error)
@@ -1307,6 +1351,18 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		StarlingRollbackWithDataProcedure,
 		svc.RollbackWithData,
 		connect.WithSchema(starlingMethods.ByName("RollbackWithData")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingFailRevisionHandler := connect.NewUnaryHandlerSimple(
+		StarlingFailRevisionProcedure,
+		svc.FailRevision,
+		connect.WithSchema(starlingMethods.ByName("FailRevision")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingUpdateHandler := connect.NewUnaryHandlerSimple(
+		StarlingUpdateProcedure,
+		svc.Update,
+		connect.WithSchema(starlingMethods.ByName("Update")),
 		connect.WithHandlerOptions(opts...),
 	)
 	starlingGetHandler := connect.NewUnaryHandlerSimple(
@@ -1639,6 +1695,10 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingRollbackHandler.ServeHTTP(w, r)
 		case StarlingRollbackWithDataProcedure:
 			starlingRollbackWithDataHandler.ServeHTTP(w, r)
+		case StarlingFailRevisionProcedure:
+			starlingFailRevisionHandler.ServeHTTP(w, r)
+		case StarlingUpdateProcedure:
+			starlingUpdateHandler.ServeHTTP(w, r)
 		case StarlingGetProcedure:
 			starlingGetHandler.ServeHTTP(w, r)
 		case StarlingStatusProcedure:
@@ -1772,6 +1832,14 @@ func (UnimplementedStarlingHandler) Rollback(context.Context, *v1.RollbackReques
 
 func (UnimplementedStarlingHandler) RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.RollbackWithData is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) FailRevision(context.Context, *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.FailRevision is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Update(context.Context, *v1.UpdateRequest) (*v1.ApplyResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Update is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error) {

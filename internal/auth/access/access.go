@@ -63,6 +63,8 @@ var table = map[string]rule{
 	"Plan":     people("planning a change", Change, anywhere),
 
 	"RollbackWithData": people("changing the cluster", Change, anywhere),
+	"FailRevision":     people("changing the cluster", Change, anywhere),
+	"Update":           people("changing the cluster", Change, named),
 
 	// The replicated state, of which each machine has its own copy.
 	"Get":      people("reading objects", Read, named),
@@ -140,6 +142,8 @@ var ofManagers = map[string]string{
 	"Rollback":         "change the cluster",
 	"RollbackWithData": "change the cluster",
 	"RunOneOff":        "run one-off commands",
+	"FailRevision":     "change the cluster",
+	"Update":           "change the cluster",
 	"Invite":           "invite machines",
 	"DemoteMachine":    "demote machines",
 	"ResetQuorum":      "vote",

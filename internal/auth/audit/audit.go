@@ -34,6 +34,9 @@ const Demoted = "demoted to a member"
 // maxText bounds each text of a record, in bytes. JSON's escapes at most double that, so a record fits into the message of a change.
 const maxText = 256
 
+// MaxNote is like maxText, for the texts of a [Note].
+const MaxNote = 48
+
 // Record is one action of a person, with its origin. Logs store its JSON form, so the keys must not change.
 type Record struct {
 	// Action is the command's name, such as "exec" or "machine remove".
@@ -47,6 +50,23 @@ type Record struct {
 	// From is the caller's network address, or empty for a socket on the machine. Via is the machine that took the call.
 	From string `json:"from,omitempty"`
 	Via  string `json:"via"`
+
+	Note
+}
+
+// Note holds the facts about a change set that its changes lack. Only a record with the action [Change] has one, and such a record
+// is kept in a cluster without users too. Releases before 0.4.0 ignore it.
+type Note struct {
+	// Commit is the git commit of the files.
+	Commit string `json:"commit,omitempty"`
+	// TrialMs is positive if the cluster follows the rollout. It is how long that may stall.
+	TrialMs int64 `json:"trial,omitempty"`
+
+	// Ends names an earlier change set, whose rollout has had the Outcome. [Record.Detail] is the reason for a failure.
+	Ends    string `json:"ends,omitempty"`
+	Outcome string `json:"outcome,omitempty"`
+	// HasRun means that a new program of that change set may have run.
+	HasRun bool `json:"hasRun,omitempty"`
 }
 
 // Of returns the record of an action on an object.
@@ -62,19 +82,24 @@ func (r Record) Key() api.Key { return api.Key{Kind: r.Kind, Namespace: r.Namesp
 
 // Encode returns the record as the message of a change. It shortens long texts, and replaces unprintable characters.
 func (r Record) Encode() string {
-	for _, text := range []*string{&r.Action, &r.Kind, &r.Namespace, &r.Name, &r.Detail, &r.From, &r.Via} {
-		*text = strings.Map(printable, *text)
-		if len(*text) > maxText {
-			const cut = "..."
-			*text = strings.ToValidUTF8((*text)[:maxText-len(cut)], "") + cut
-		}
-	}
+	clean(maxText, &r.Action, &r.Kind, &r.Namespace, &r.Name, &r.Detail, &r.From, &r.Via)
+	clean(MaxNote, &r.Commit, &r.Ends, &r.Outcome)
 
 	var message strings.Builder
 	encoder := json.NewEncoder(&message)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(r) // a struct of strings always encodes
+	_ = encoder.Encode(r) // its types always encode
 	return strings.TrimSpace(message.String())
+}
+
+func clean(limit int, texts ...*string) {
+	const cut = "..."
+	for _, text := range texts {
+		*text = strings.Map(printable, *text)
+		if len(*text) > limit {
+			*text = strings.ToValidUTF8((*text)[:limit-len(cut)], "") + cut
+		}
+	}
 }
 
 func printable(r rune) rune {
@@ -93,7 +118,7 @@ func Decode(message string) (r Record, ok bool) {
 // Append returns a change that adds to a machine's trail. The caller sets its author and message. Each machine begins a new object
 // every hour, so that no two machines edit one, and old ones can stay packed.
 func Append(state *crdt.State, machine crdt.MachineID, now time.Time) crdt.Change {
-	ref := crdt.Ref{Kind: Kind, Name: fmt.Sprintf("%s-%s", now.UTC().Format("2006010215"), machine)}
+	ref := hourOf(machine, now)
 	trail, exists := state.Object(ref)
 	if !exists || trail.Deleted() {
 		return crdt.Change{Object: ref, Ops: []crdt.Op{{Kind: crdt.OpCreate}}}
@@ -102,6 +127,10 @@ func Append(state *crdt.State, machine crdt.MachineID, now time.Time) crdt.Chang
 	// The fold refuses a change without operations.
 	count := crdt.Op{Kind: crdt.OpSet, Path: "spec.records", Value: strconv.FormatUint(trail.Number()+1, 10)}
 	return crdt.Change{Object: ref, Incarnation: trail.ID(), Parents: trail.Heads(), Ops: []crdt.Op{count}}
+}
+
+func hourOf(machine crdt.MachineID, at time.Time) crdt.Ref {
+	return crdt.Ref{Kind: Kind, Name: fmt.Sprintf("%s-%s", at.UTC().Format("2006010215"), machine)}
 }
 
 // Entry is a record with its change.
@@ -114,11 +143,24 @@ type Entry struct {
 // return of an old disk.
 func Read(state *crdt.State) (entries []Entry) {
 	for _, hour := range state.Objects(Kind) {
-		for _, incarnation := range state.Incarnations(hour.Ref()) {
-			for _, rev := range incarnation.Revs() {
-				if record, ok := Decode(rev.Message); ok {
-					entries = append(entries, Entry{record, rev})
-				}
+		entries = append(entries, readHour(state, hour.Ref())...)
+	}
+	return entries
+}
+
+// ReadBetween is like [Read], for one machine and the hours that contain two times or lie between them.
+func ReadBetween(state *crdt.State, machine crdt.MachineID, from, to time.Time) (entries []Entry) {
+	for hour := from.Truncate(time.Hour); !hour.After(to); hour = hour.Add(time.Hour) {
+		entries = append(entries, readHour(state, hourOf(machine, hour))...)
+	}
+	return entries
+}
+
+func readHour(state *crdt.State, hour crdt.Ref) (entries []Entry) {
+	for _, incarnation := range state.Incarnations(hour) {
+		for _, rev := range incarnation.Revs() {
+			if record, ok := Decode(rev.Message); ok {
+				entries = append(entries, Entry{record, rev})
 			}
 		}
 	}

@@ -60,12 +60,16 @@ func (t *Trail) Message(ctx context.Context, r audit.Record) string {
 	return r.Encode()
 }
 
-// Origin returns the record to write with a change set. Root needs none, since its name has the machine.
-func (t *Trail) Origin(ctx context.Context) string {
-	if access.CallerOf(ctx).Kind != access.User {
-		return ""
+// Origin returns the record to write with a change set, or "". Root needs one only for a note, since its name has the machine.
+func (t *Trail) Origin(ctx context.Context, r audit.Record) (message string) {
+	r.Action = audit.Change
+	if access.CallerOf(ctx).Kind == access.User {
+		message = t.Message(ctx, r)
 	}
-	return t.Message(ctx, audit.Record{Action: audit.Change})
+	if message == "" && r.Note != (audit.Note{}) {
+		message = r.Encode()
+	}
+	return message
 }
 
 // Before records an action that is about to happen. If that fails, a user's action must not. Root's may, because root must be able

@@ -96,11 +96,11 @@ func (p Point) specs(c *peer.Core) (r Restore, revised []api.Key, fault *api.Err
 		if seen, ok := c.See(key); ok && seen.Folded != nil && seen.Folded.Number() != edit.Restores {
 			revised = append(revised, key)
 		}
-		if changesSpec(c, edit) {
+		if ChangesSpec(c, edit) {
 			r.Warnings = append(r.Warnings, pinImages(c, edit)...)
 			r.Specs = append(r.Specs, edit)
 		}
-		r.Halted = append(r.Halted, affected(c, key)...)
+		r.Halted = append(r.Halted, Affected(c, key)...)
 	}
 
 	slices.SortFunc(r.Halted, api.Key.Compare)
@@ -138,8 +138,8 @@ func (p Point) undo(c *peer.Core, key api.Key, usesVolume bool) (edit peer.Edit,
 	return peer.Edit{}, false, nil
 }
 
-// changesSpec reports whether an edit of [Undo] has an effect.
-func changesSpec(c *peer.Core, e peer.Edit) bool {
+// ChangesSpec reports whether an edit of [Undo] has an effect.
+func ChangesSpec(c *peer.Core, e peer.Edit) bool {
 	seen, ok := c.See(e.Key)
 	exists := ok && seen.Object != nil && !seen.Object.Deleted
 	if e.Kind == peer.EditDelete || !exists {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -23,7 +24,8 @@ func pinImages(c *peer.Core, e peer.Edit) (warnings []string) {
 	for _, container := range e.Fields.Keys("spec.containers") {
 		path := api.Child("spec.containers", container) + ".image"
 		image := e.Fields.String(path)
-		if strings.Contains(image, "@") || (exists && now.Fields.String(path) != image) {
+		isPinned := strings.Contains(image, "@") || e.Fields.Has(api.Child(update.Images, container))
+		if isPinned || (exists && now.Fields.String(path) != image) {
 			continue // the newer program has another name
 		}
 		if digest := earlierDigest(c, e, container); digest != "" {

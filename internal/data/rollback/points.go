@@ -80,7 +80,7 @@ func FindSet(c *peer.Core, set string) (Point, *api.Error) {
 }
 
 // Find returns the last point that changed an object. If to is not empty, the object had that revision before. A key with
-// only a namespace stands for the volumes there.
+// only a namespace stands for the volumes there, and takes no revision.
 func Find(c *peer.Core, key api.Key, to string) (Point, *api.Error) {
 	number, err := strconv.ParseUint(to, 10, 64)
 	if to != "" && err != nil {
@@ -88,7 +88,7 @@ func Find(c *peer.Core, key api.Key, to string) (Point, *api.Error) {
 	}
 
 	if key.Kind == "" {
-		return findIn(c, key.Namespace, to)
+		return findIn(c, key.Namespace)
 	}
 
 	incarnations := c.Incarnations(key)
@@ -111,11 +111,7 @@ func Find(c *peer.Core, key api.Key, to string) (Point, *api.Error) {
 }
 
 // findIn returns the last point with a snapshot in a namespace.
-func findIn(c *peer.Core, namespace, to string) (Point, *api.Error) {
-	if to != "" {
-		return Point{}, api.Errorf(api.Invalid, "no workload is called %s, and a namespace has no revisions; name a change set", namespace)
-	}
-
+func findIn(c *peer.Core, namespace string) (Point, *api.Error) {
 	for _, p := range slices.Backward(Points(c)) {
 		if !p.cancelled && slices.ContainsFunc(p.Snapshots, func(s Snapshot) bool { return s.Volume.Namespace == namespace }) {
 			return p, nil

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -24,7 +25,27 @@ func To(key api.Key, o *crdt.Object, revs []crdt.ID) (peer.Edit, *api.Error) {
 	if err != nil {
 		return peer.Edit{}, api.Errorf(api.NotFound, "%s: %w", key, err)
 	}
+	update.KeepOriginal(o.Values(), spec)
 	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: spec, Restores: numberOf(o, revs)}, nil
+}
+
+// At returns the edit that gives an object its spec of a clock reading. That is a deletion if it did not exist then.
+func At(c *peer.Core, key api.Key, stamp uint64) (peer.Edit, *api.Error) {
+	incarnations := c.Incarnations(key)
+	for i, o := range slices.Backward(incarnations) {
+		heads := o.HeadsAt(stamp)
+		isGone := slices.ContainsFunc(o.Revs(), func(rev crdt.Rev) bool { return rev.Deletes && rev.Refused == "" && rev.Stamp <= stamp })
+		if len(heads) == 0 || isGone {
+			continue
+		}
+
+		edit, fault := To(key, o, heads)
+		if i < len(incarnations)-1 {
+			edit.Restores = 0 // the numbers are those of another object
+		}
+		return edit, fault
+	}
+	return peer.Edit{Kind: peer.EditDelete, Key: key}, nil
 }
 
 // numberOf returns the highest revision number among some changes of an object.

@@ -69,7 +69,7 @@ func VolumesOf(c *peer.Core, p peer.ObjectPlan) (list []volume.State) {
 		}
 	}
 
-	workloads := withDependencies(c, slices.Concat(affected(c, p.Outcome.Key), required(c, after)))
+	workloads := WithDependencies(c, slices.Concat(Affected(c, p.Outcome.Key), required(c, after)))
 	mounted := pod.Volumes(p.Outcome.Key, after)
 	for _, o := range c.Objects(volumeKind) {
 		_, certain := users(c, o.Key)
@@ -82,8 +82,8 @@ func VolumesOf(c *peer.Core, p peer.ObjectPlan) (list []volume.State) {
 	return list
 }
 
-// affected returns the workloads that a change of an object changes: itself, or those that use its values.
-func affected(c *peer.Core, key api.Key) (list []api.Key) {
+// Affected returns the workloads that a change of an object changes: itself, or those that use its values.
+func Affected(c *peer.Core, key api.Key) (list []api.Key) {
 	if IsWorkload(key) {
 		return []api.Key{key}
 	}
@@ -104,8 +104,8 @@ func affected(c *peer.Core, key api.Key) (list []api.Key) {
 	return list
 }
 
-// withDependencies adds the objects that some objects require, directly or through others.
-func withDependencies(c *peer.Core, keys []api.Key) []api.Key {
+// WithDependencies adds the objects that some objects require, directly or through others.
+func WithDependencies(c *peer.Core, keys []api.Key) []api.Key {
 	cluster := c.Cluster(nil)
 	for i := 0; i < len(keys); i++ {
 		o, ok := cluster.Object(keys[i])

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
@@ -65,6 +66,8 @@ func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p
 		p, fault = rollback.FindSet(c, req.GetChangeSet())
 	case !caller.Has(access.NeedFor(access.Change, key)):
 		fault = caller.May(access.NeedFor(access.Change, key))
+	case key.Kind == "" && req.GetTo() != "":
+		p, fault = project.PointAfter(c, key.Namespace, req.GetTo())
 	default:
 		p, fault = rollback.Find(c, key, req.GetTo())
 	}

@@ -3,186 +3,178 @@ package updater
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/access"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer"
 )
 
-// images holds IMAGE@DIGEST by container.
-type images map[string]string
+// move is a tag that means another image than some containers run.
+type move struct {
+	tag, digest string
+	// behind has those containers. idle has the containers without pods, which get the image with them.
+	behind, idle []container
+	// isBack means that the image ran or was tried before. A stale mirror may name it, so it is only reported.
+	isBack bool
+}
 
-// String lists the images, with short digests.
-func (m images) String() string {
+func (m move) image() string { return m.tag + "@" + m.digest }
+
+// describe lists some images, with short digests.
+func describe(moves []move) string {
 	var list []string
-	for _, image := range slices.Sorted(maps.Values(m)) {
-		tag, digest, _ := strings.Cut(image, "@")
-		list = append(list, fmt.Sprintf("%s@%.19s", tag, digest))
+	for _, m := range moves {
+		list = append(list, shorten(m.image()))
 	}
-	return strings.Join(slices.Compact(list), ", ")
+	return strings.Join(list, ", ")
 }
 
-// check takes one step towards an update: it records the new images, or else rolls out those that are old enough.
-func (u *Updater) check(ctx context.Context, s *subject, w *window) error {
-	if len(s.running) == 0 {
-		return nil
-	}
-	pauseAfter := func(err error) error {
-		if err != nil {
-			w.retry = u.cfg.Now().Add(retryAfter)
+func shorten(image string) string {
+	tag, digest, _ := strings.Cut(image, "@")
+	return fmt.Sprintf("%s@%.19s", tag, digest)
+}
+
+// check takes one step towards the update of a group, for the tags of the deployments whose time has come. It records the new images,
+// or else rolls out those that are old enough.
+func (u *Updater) check(ctx context.Context, g, due group) error {
+	var opened time.Time
+	for _, s := range due {
+		if s.window.opened.After(opened) {
+			opened = s.window.opened
 		}
-		return err
 	}
 
-	moved, err := u.movedTags(ctx, s, w.opened)
+	moves, err := u.moves(ctx, g, due.tags(), opened)
+	if err == nil {
+		moves, err = u.withoutTried(ctx, moves)
+	}
 	if err != nil {
-		return pauseAfter(err)
+		return u.pause(due, err)
 	}
-	if change, isNews := recordFound(s, moved, u.cfg.Now()); isNews {
-		return u.cfg.Commit(ctx, change)
+	if change := recordFound(g, due.tags(), moves, u.cfg.Now()); len(change.Edits) > 0 {
+		return u.cfg.Commit(ctx, change, g.keys())
 	}
-	if len(moved) == 0 || s.onlyReports() {
-		w.close()
+
+	moves = slices.DeleteFunc(moves, func(m move) bool { return m.isBack || g[0].onlyReports() })
+	if len(moves) == 0 {
+		for _, s := range due {
+			s.window.close()
+		}
 		return nil
 	}
 
-	maps.DeleteFunc(moved, func(container, _ string) bool {
-		_, since := s.found(container)
-		return u.cfg.Now().Sub(since) < s.fields.Duration(update.FieldMinAge)
-	})
-	if len(moved) == 0 {
+	moves = slices.DeleteFunc(moves, func(m move) bool { return !m.isOldEnough(g, u.cfg.Now()) })
+	if len(moves) == 0 {
 		return nil
 	}
-
-	if err := u.mayBegin(ctx, s.key); err != nil {
+	if err := u.mayBegin(ctx, moves); err != nil {
 		return err
 	}
-	return pauseAfter(u.rollOut(ctx, s, moved))
+	return u.pause(due, u.rollOut(ctx, g, moves))
 }
 
-// movedTags returns the images that the registries have, and that the containers neither run nor have tried.
-func (u *Updater) movedTags(ctx context.Context, s *subject, since time.Time) (images, error) {
+// pause delays the next attempt after an error, and returns that.
+func (u *Updater) pause(due group, err error) error {
+	for _, s := range due {
+		if err != nil {
+			s.window.retry = u.cfg.Now().Add(retryAfter)
+		}
+	}
+	return err
+}
+
+// isOldEnough reports whether the image has had the longest minAge of all containers with its tag.
+func (m move) isOldEnough(g group, now time.Time) bool {
+	var age time.Duration
+	for _, c := range m.behind {
+		_, since := c.found()
+		age = max(age, now.Sub(since))
+	}
+	return !slices.ContainsFunc(g.following(m.tag), func(c container) bool { return age < c.of.fields.Duration(update.FieldMinAge) })
+}
+
+// moves returns those of some tags that have moved. It accepts the registries' answers since a time.
+func (u *Updater) moves(ctx context.Context, g group, tags []string, since time.Time) (list []move, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 
-	moved := images{}
-	for _, container := range s.fields.Keys("spec.containers") {
-		tag := update.Tag(s.fields, container)
-		if tag == "" {
+	for _, tag := range tags {
+		all := g.following(tag)
+		if !slices.ContainsFunc(all, func(c container) bool { return len(c.running) > 0 }) {
 			continue
 		}
 
-		digest, err := u.tags.head(ctx, tag, since, u.cfg.Now())
+		m := move{tag: tag}
+		m.digest, err = u.tags.head(ctx, tag, since, u.cfg.Now())
 		if err != nil {
 			return nil, err
 		}
-		current, err := u.tags.allEqual(ctx, tag, s.running[container], digest)
-		if err != nil {
-			return nil, err
+		for _, c := range all {
+			switch current, err := u.tags.allEqual(ctx, c, c.running, m.digest); {
+			case err != nil:
+				return nil, err
+			case !current:
+				m.behind = append(m.behind, c)
+			case len(c.running) == 0:
+				m.idle = append(m.idle, c)
+			}
 		}
-		image := tag + "@" + digest
-		if current || s.hasTried(container, image) {
-			continue
-		}
-		replaced, err := u.tags.anyEqual(ctx, tag, s.replaced(), digest)
-		if err != nil {
-			return nil, err
-		}
-		if !replaced {
-			moved[container] = image
+		if len(m.behind) > 0 {
+			list = append(list, m)
 		}
 	}
-	return moved, nil
+	return list, nil
 }
 
-// recordFound returns the change that records the moved tags, and whether the deployment lacks it.
-func recordFound(s *subject, moved images, now time.Time) (change Change, isNews bool) {
-	edit := s.patch()
-	for container, image := range moved {
-		if known, _ := s.found(container); known != image {
-			edit.Fields[api.Child(update.Found, container)] = api.List(image, now.UTC().Format(time.RFC3339))
+// withoutTried leaves out the images of the last updates, which have failed or were rolled back. It sets [move.isBack] of the others.
+func (u *Updater) withoutTried(ctx context.Context, moves []move) ([]move, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	moves = slices.DeleteFunc(moves, func(m move) bool {
+		return slices.ContainsFunc(m.behind, func(c container) bool { return c.isSetBy(c.of.last, m.image()) })
+	})
+	for i, m := range moves {
+		for _, c := range m.behind {
+			isBack, err := u.tags.anyIdentical(ctx, c.tag, c.earlier(), m.digest)
+			if err != nil {
+				return nil, err
+			}
+			moves[i].isBack = moves[i].isBack || isBack
 		}
 	}
-	for _, container := range s.fields.Keys(update.Found) {
-		if moved[container] == "" {
-			edit.Unset = append(edit.Unset, api.Child(update.Found, container))
+	return moves, nil
+}
+
+// recordFound returns the change that records which of some tags have moved. It has no edits if the deployments know that.
+func recordFound(g group, tags []string, moves []move, now time.Time) project.Change {
+	wanted := map[*subject]map[string]string{} // the images by container
+	for _, s := range g {
+		wanted[s] = map[string]string{}
+	}
+	for _, m := range moves {
+		for _, c := range m.behind {
+			wanted[c.of][c.name] = m.image()
 		}
 	}
-	return Change{Edit: edit, Message: "found " + cmp.Or(moved.String(), "no new image")}, len(edit.Fields)+len(edit.Unset) > 0
-}
 
-// mayBegin returns why a deployment must not be updated now, or nil.
-func (u *Updater) mayBegin(ctx context.Context, key api.Key) error {
-	var obstacle error
-	if err := u.cfg.Query(ctx, func(c *peer.Core) { obstacle = u.obstacleTo(c, subjectOf(c, key)) }); err != nil {
-		return err
-	}
-	return obstacle
-}
-
-func (u *Updater) obstacleTo(c *peer.Core, s *subject) error {
-	if s == nil || !s.settled {
-		return errors.New("its rollout is unfinished, or not all its pods are ready")
-	}
-
-	// A second update would disturb the trial of the first, evict its snapshots, and be undone with it.
-	onTrial := map[api.Key]api.Key{} // deployments by volume
-	for _, key := range followers(c) {
-		if other := subjectOf(c, key); other != nil && other.onTrial {
-			for _, snapshot := range other.point.Snapshots {
-				onTrial[snapshot.Volume] = key
+	var edits patches
+	for _, s := range g {
+		for _, c := range s.containers {
+			if known, _ := c.found(); wanted[s][c.name] != "" && wanted[s][c.name] != known {
+				edits.of(s.key, s.history).Fields[c.path(update.Found)] = api.List(wanted[s][c.name], now.UTC().Format(time.RFC3339))
+			}
+		}
+		for _, name := range s.fields.Keys(update.Found) {
+			if tag := update.Tag(s.fields, name); wanted[s][name] == "" && (tag == "" || slices.Contains(tags, tag)) {
+				edit := edits.of(s.key, s.history)
+				edit.Unset = append(edit.Unset, api.Child(update.Found, name))
 			}
 		}
 	}
-
-	editor := access.Behind(s.editor(), c.Trust().Users())
-	isBarred := func(key api.Key) bool { return u.privileges.MayReach(editor, c, key) != nil }
-	for _, v := range rollback.VolumesOf(c, peer.ObjectPlan{Outcome: peer.Outcome{Key: s.key}}) {
-		if v.Key.Namespace != s.key.Namespace { // the author of spec.update may have no rights there
-			return errors.New("it depends on a volume of another namespace, of which only a person can take a snapshot")
-		}
-		if isBarred(v.Key) && !isBarred(s.key) { // the editor of a privileged deployment had the role at that time
-			return fmt.Errorf("a snapshot of %s takes the role privileged, which its last editor %s lacks", v.Key, editor.User.Name)
-		}
-		if other, busy := onTrial[v.Key]; busy {
-			return fmt.Errorf("the update of %s also concerns %s, and has not proved to work", other, v.Key)
-		}
-	}
-	return nil
-}
-
-// rollOut writes an update. It pulls the images first, so that a failure of the registry is not blamed on them.
-func (u *Updater) rollOut(ctx context.Context, s *subject, moved images) error {
-	pulling, cancel := context.WithTimeout(ctx, windowLength)
-	defer cancel()
-
-	edit := s.patch()
-	edit.Fields[update.FieldTrial] = api.Int(int64(s.history.Number() + 1))
-	for container, image := range moved {
-		if _, err := u.cfg.Registry.Ensure(pulling, image); err != nil && !isForOtherPlatform(err) {
-			return err
-		}
-		edit.Fields[api.Child(update.Images, container)] = api.Str(image)
-		edit.Unset = append(edit.Unset, api.Child(update.Found, container))
-	}
-
-	if err := u.mayBegin(ctx, s.key); err != nil { // the pulls may have taken long
-		return err
-	}
-	return u.cfg.Commit(ctx, Change{Edit: edit, Message: "update to " + moved.String(), Snapshot: true})
-}
-
-// isForOtherPlatform reports whether an image does not suit this machine. It may suit those of the pods.
-func isForOtherPlatform(err error) bool {
-	step, ok := errors.AsType[*lifecycle.Error](err)
-	return ok && step.Code == api.ImagePlatform
+	return project.Change{Edits: edits, Message: "found " + cmp.Or(describe(moves), "no new image")}
 }

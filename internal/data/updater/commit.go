@@ -2,44 +2,60 @@ package updater
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/fanout"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
+// Change is an edit of one deployment. Only a released function of package server still takes it.
+type Change struct {
+	Edit    peer.Edit
+	Message string
+	// Snapshot says that the volumes concerned need snapshots first.
+	Snapshot bool
+}
+
 // Author names the updater in histories. No user can have such a name.
 const Author = "loop-update"
 
-// Voters asks the voters before an updater's change is written.
+// Voters asks the voters before a change that no person has asked for is written.
 type Voters struct {
 	Read sources.Read
 	// StatusOn passes a request to any machine, this one included.
 	StatusOn func(ctx context.Context, machine string, req *apiv1.StatusRequest) (*apiv1.StatusResponse, error)
 }
 
-// Confirm fails unless a majority of the voters has a deployment's current revision. So a machine that was just cut off, or has just
-// returned, does not repeat the update of another.
-func (v Voters) Confirm(ctx context.Context, key api.Key) error {
+// Confirm fails unless a majority of the voters has the current revisions of some objects. So a machine that was just cut off, or has
+// just returned, does not repeat the change of another. Deleted objects don't count.
+func (v Voters) Confirm(ctx context.Context, keys []api.Key) error {
 	var self string
 	var all []string
 	err := v.Read(ctx, func(c *peer.Core) *api.Error {
-		self, all = c.Self().Name, voters(c.Cluster(nil))
+		self, all = c.Self().Name, project.Voters(c.Cluster(nil))
+		keys = slices.DeleteFunc(slices.Clone(keys), func(key api.Key) bool {
+			o, exists := c.Cluster(nil).Object(key)
+			return !exists || o.Deleted
+		})
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 
-	revisions := fanout.Map(all, fanout.All, func(machine string) string { return v.revisionOn(ctx, machine, key) })
-	if !agree(v.revisionOn(ctx, self, key), revisions) {
-		return errors.New("too few voters answer, or they have different revisions of it")
+	agreed := fanout.Map(keys, fanout.All, func(key api.Key) bool {
+		revisions := fanout.Map(all, fanout.All, func(machine string) string { return v.revisionOn(ctx, machine, key) })
+		return agree(v.revisionOn(ctx, self, key), revisions)
+	})
+	if i := slices.Index(agreed, false); i >= 0 {
+		return fmt.Errorf("too few voters answer, or they have different revisions of %s", keys[i])
 	}
 	return nil
 }
@@ -50,7 +66,7 @@ func agree(own string, revisions []string) bool {
 	return len(answers) > len(revisions)/2 && !slices.ContainsFunc(answers, func(r string) bool { return r != own })
 }
 
-// revisionOn returns the deployment's revision on a machine, or "" if that does not answer.
+// revisionOn returns an object's revision on a machine, or "" if that does not answer.
 func (v Voters) revisionOn(ctx context.Context, machine string, key api.Key) string {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

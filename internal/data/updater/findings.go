@@ -6,34 +6,80 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/peer"
 )
 
-func findings(s *subject, m *memory, now time.Time) (list []finding.Finding) {
+// failure is the state of a deployment whose last update has failed. It is zero for any other.
+type failure struct {
+	// paused means that the update is still in effect, and undone that the last revision has undone it.
+	paused, undone bool
+	// withData is the command that restores the data, if there are snapshots, and a new program has run.
+	withData string
+}
+
+func failureOf(c *peer.Core, s *subject) (f failure) {
+	if !project.HasFailedUpdate(s.fields, s.last.Number) {
+		return f
+	}
+
+	hasRun, set := true, rollback.SetOf(s.last)
+	f.paused = s.onTrial
+	if undoing, ok := lastRevision(s.history); ok && sets(undoing, update.FieldFailure) {
+		at := timeOf(undoing)
+		end := project.ReadNotes(peer.AuditTrailBetween(c, at.Add(-time.Minute), at)).End(set)
+		f.undone, hasRun = true, end.HasRun || end.Ends == "" // earlier releases wrote no notes
+	}
+	if !hasRun || (!f.paused && !f.undone) {
+		return f
+	}
+
+	if _, fault := rollback.FindSet(c, set); fault == nil {
+		f.withData = "peer rollback " + set + " --with-data"
+	}
+	return f
+}
+
+func lastRevision(o *crdt.Object) (crdt.Rev, bool) {
+	for _, rev := range slices.Backward(o.Revs()) {
+		if rev.IsRev && rev.Refused == "" {
+			return rev, true
+		}
+	}
+	return crdt.Rev{}, false
+}
+
+func sets(rev crdt.Rev, path string) bool {
+	return slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Kind == crdt.OpSet && op.Path == path })
+}
+
+func timeOf(rev crdt.Rev) time.Time { return time.UnixMilli(crdt.Millis(rev.HLC)) }
+
+func findings(s *subject, now time.Time) (list []finding.Finding) {
 	switch {
-	case s.onTrial && m.failing == s.last.Number:
+	case s.failure.paused:
 		list = append(list, paused(s))
-	case s.undone:
+	case s.failure.undone:
 		list = append(list, undone(s, now))
 	}
 
-	if m.obstacle != nil {
-		return append(list, blocked(s, m, now))
+	if s.obstacle != nil {
+		return append(list, blocked(s, now))
 	}
 	return append(list, available(s)...)
 }
 
-func withData(s *subject) string { return "peer rollback " + s.point.Set + " --with-data" }
-
 // paused has its command in the sentence, too, since `why` gives only the remedy of the pod's own failure.
 func paused(s *subject) finding.Finding {
 	remedy := finding.Run("Fix the cause, or go back with %s.", "peer rollback "+rollback.SetOf(s.last))
-	if s.point.Set != "" {
+	if s.failure.withData != "" {
 		remedy = finding.Run("The new program may have changed the data. %s restores the program and the data from before "+
-			"the update, and sets later writes aside.", withData(s))
+			"the update, and sets later writes aside.", s.failure.withData)
 	}
 	return finding.Finding{
 		Object: s.key, Code: update.CodePaused, Severity: finding.Critical, Remedy: remedy,
@@ -45,54 +91,65 @@ func undone(s *subject, now time.Time) finding.Finding {
 	f := finding.Finding{
 		Object: s.key, Code: update.CodeFailed, Severity: finding.Warning,
 		Sentence: fmt.Sprintf("an update of %s has failed, and was undone; %s", s.key, s.fields.String(update.FieldFailure)),
-		Remedy: finding.Run("The tag's next image will be tried. To try this one again, run %s.",
-			fmt.Sprintf("peer rollback %s --to %d", s.key, s.last.Number)),
+		Remedy:   finding.Run("The tag's next image will be tried. To try this one again, run %s.", updateCommand(s)),
 	}
-	if s.point.Set != "" {
-		f.Remedy = finding.Run("If the new program has changed the data, %s restores that, and sets later writes aside.", withData(s))
+	if s.failure.withData != "" {
+		f.Remedy = finding.Run("If the new program has changed the data, %s restores that, and sets later writes aside.", s.failure.withData)
 	}
-	if now.Sub(s.updatedAt()) > 24*time.Hour {
+	if now.Sub(timeOf(s.last)) > 24*time.Hour {
 		f.Severity = finding.Notice
 	}
 	return f
 }
 
-func blocked(s *subject, m *memory, now time.Time) finding.Finding {
-	cause, _, _ := strings.Cut(rpc.Message(m.obstacle), "\n") // further lines advise a person's apply
+func updateCommand(s *subject) string { return "peer update " + s.key.String() }
+
+func blocked(s *subject, now time.Time) finding.Finding {
+	cause, _, _ := strings.Cut(rpc.Message(s.obstacle), "\n") // further lines advise a person's apply
 	f := finding.Finding{
-		Object: s.key, Code: update.CodeBlocked, Severity: finding.Notice, Since: m.blocked,
+		Object: s.key, Code: update.CodeBlocked, Severity: finding.Notice, Since: s.blocked,
 		Sentence: fmt.Sprintf("%s can't follow its tags; %s", s.key, cause),
 		Remedy:   finding.Remedy{Text: "Fix the cause. It is retried, at the latest at the next time of its schedule."},
 	}
-	if !s.onlyReports() && now.Sub(m.blocked) > windowLength/2 {
+	if images, _ := s.waiting(); images != "" {
+		f.Sentence = fmt.Sprintf("%s can't get the new image %s; %s", s.key, images, cause)
+	}
+	if !s.onlyReports() && now.Sub(s.blocked) > windowLength/2 {
 		f.Severity = finding.Warning
 	}
 	return f
 }
 
-func available(s *subject) []finding.Finding {
-	waiting := images{}
-	for _, container := range s.fields.Keys(update.Found) {
-		image, _ := s.found(container)
-		if _, digest, ok := strings.Cut(image, "@"); ok && !slices.Contains(s.running[container], digest) {
-			waiting[container] = image
+// waiting lists the images that were found, and that don't run. isBack means that one of them is an earlier image.
+func (s *subject) waiting() (images string, isBack bool) {
+	var list []string
+	for _, c := range s.containers {
+		image, _ := c.found()
+		if _, digest, ok := strings.Cut(image, "@"); ok && len(c.running) > 0 && !slices.Contains(c.running, digest) {
+			list, isBack = append(list, shorten(image)), isBack || slices.Contains(c.earlier(), digest)
 		}
 	}
-	if len(waiting) == 0 {
+	slices.Sort(list)
+	return strings.Join(slices.Compact(list), ", "), isBack
+}
+
+func available(s *subject) []finding.Finding {
+	images, isBack := s.waiting()
+	if images == "" {
 		return nil
 	}
 
 	f := finding.Finding{
 		Object: s.key, Code: update.CodeAvailable, Severity: finding.Notice,
-		Sentence: fmt.Sprintf("%s has an update; the registry has %s", s.key, waiting),
+		Sentence: fmt.Sprintf("%s has an update; the registry has %s", s.key, images),
+		Remedy:   finding.Run("%s runs it now.", updateCommand(s)),
 	}
 	switch {
+	case isBack:
+		f.Sentence = fmt.Sprintf("a tag of %s has moved back to the earlier image %s, which no update follows", s.key, images)
+		f.Remedy = finding.Run("If that program suits the data, %s runs it.", updateCommand(s))
 	case !s.onlyReports():
 		f.Sentence += ", which waits for the minAge and the schedule of spec.update"
-	case len(s.fields.Keys(update.Images)) > 0:
-		f.Remedy = finding.Run("To run it, give the container a new refresh with %s.", "peer edit "+s.key.String())
-	default:
-		f.Remedy = finding.Run("%s runs it, without a snapshot.", "peer restart "+s.key.String())
 	}
 	return []finding.Finding{f}
 }

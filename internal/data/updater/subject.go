@@ -7,152 +7,162 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
 
-// subject is a deployment that follows its tags, at one instant.
+// subject is a deployment at one instant.
 type subject struct {
-	key     api.Key
-	id      string
-	fields  api.Fields
-	status  api.Fields
-	history *crdt.Object
+	key        api.Key
+	id         string
+	fields     api.Fields
+	status     api.Fields
+	history    *crdt.Object
+	containers []container // those with tags
 
-	// settled means that all pods are ready with the newest revision, and that a further one would reach them all.
-	settled bool
-	// held means that a person has paused the rollout, or limited it to some pods.
-	held      bool
-	running   map[string][]string // the digests of the pods, by container
-	started   time.Time           // the last start of a container
-	completed time.Time           // when all pods were first ready with the newest revision
-	trouble   lifecycle.StepState // the failed step of a pod with the most failures, or zero
+	// inUse has the architectures of its pods' machines. eligible has those of all machines that may run them. Both are sorted.
+	inUse, eligible []string
+	// unfit says why a further revision must wait, or is "".
+	unfit string
 
-	// last is the last update, or zero.
-	last crdt.Rev
-	// onTrial means that it is in effect, and has not proved to work yet. undone means that the last revision has undone it.
-	onTrial, undone bool
-	// rejection says why the pods have gone back from it, or is "".
-	rejection string
-	// point has its snapshots, if it is on trial or undone.
-	point rollback.Point
+	// last is the last update, or zero. onTrial means that it is in effect, and has not proved to work yet.
+	last    crdt.Rev
+	onTrial bool
+	failure failure
+
+	*memory // nil for an update that a person asks for
 }
 
-// voters returns the names of the voters, sorted.
-func voters(c lifecycle.Cluster) (names []string) {
-	for _, m := range c.Objects("Machine") {
-		if c.Member(m.Key.Name).Voter {
-			names = append(names, m.Key.Name)
-		}
-	}
-	slices.Sort(names)
-	return names
+// container is a container that follows a tag.
+type container struct {
+	of        *subject
+	name, tag string
+	// running has the digests of the pods. It is empty if there are none.
+	running []string
 }
 
-// followers returns the deployments that follow their tags, if this machine is the one that updates them.
-func followers(c *peer.Core) (keys []api.Key) {
-	for _, o := range c.Objects("Deployment") {
-		if o.Fields.Has(update.FieldSchedule) {
-			keys = append(keys, o.Key)
-		}
-	}
-	if len(keys) == 0 {
+// followers returns the deployments with a schedule, if this machine is the one that updates them.
+func followers(c *peer.Core) (list []*subject) {
+	scheduled := slices.DeleteFunc(slices.Clone(c.Objects("Deployment")), func(o *lifecycle.Object) bool {
+		return !o.Fields.Has(update.FieldSchedule)
+	})
+	if len(scheduled) == 0 || !project.Leads(c) {
 		return nil
 	}
 
-	cluster := c.Cluster(nil)
-	alive := slices.DeleteFunc(voters(cluster), func(name string) bool { return !cluster.Member(name).Alive })
-	if slices.Index(alive, c.Self().Name) != 0 || deployment.Isolated(cluster) {
-		return nil
+	for _, o := range scheduled {
+		if s := subjectOf(c, o.Key); s != nil {
+			s.failure = failureOf(c, s)
+			list = append(list, s)
+		}
 	}
-	return keys
+	return list
 }
 
-// subjectOf returns a deployment, or nil unless it should run and follows its tags.
+// subjectOf returns a deployment, or nil if it does not exist.
 func subjectOf(c *peer.Core, key api.Key) *subject {
 	seen, ok := c.See(key)
-	if !ok || seen.Object.Deleted || seen.Eval.Goal != api.TargetReady || !seen.Object.Fields.Has(update.FieldSchedule) {
+	if !ok || seen.Object.Deleted {
 		return nil
 	}
 
-	o := seen.Object
-	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), history: seen.Folded, running: map[string][]string{}}
-	s.status = o.Status().Clone()
-	s.held = o.Fields.Bool(deployment.FieldPaused) || o.Fields.Int(deployment.FieldPercent) < 100
-	s.settled = seen.Eval.Verdict == lifecycle.Converged && !s.held
-	for _, child := range c.Cluster(nil).Children(o, deployment.LoopDeployment) {
-		s.addPod(child)
-	}
+	o, cluster := seen.Object, c.Cluster(nil)
+	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), status: o.Status().Clone(), history: seen.Folded}
+	s.last, s.onTrial = project.LastUpdate(s.history)
+	pods := cluster.Children(o, deployment.LoopDeployment)
+	s.addContainers(pods)
+	s.addArchitectures(cluster, pods)
 
-	s.readHistory()
-	if s.onTrial || s.undone {
-		s.point, _ = rollback.FindSet(c, rollback.SetOf(s.last)) // an update without volumes has no snapshots
-	}
-
-	result := o.Results[deployment.StepPods]
-	s.completed = result.Outputs.Time("status.trial.complete")
-	rejected := uint64(result.Outputs.Int("status.trial.rejected"))
-	if result.Code == api.RolledBack && rejected == s.last.Number && rejected == o.Revisions.Newest {
-		s.rejection = result.Outputs.String("status.trial.failure")
+	crashes := slices.ContainsFunc(pods, func(p lifecycle.ChildState) bool { return p.Trouble.Step == "container" })
+	switch {
+	case o.Fields.Bool(deployment.FieldPaused) || o.Fields.Int(deployment.FieldPercent) < 100:
+		s.unfit = "is paused, or limited to some pods"
+	case o.Results[deployment.StepPods].Code == api.RolledBack:
+		s.unfit = "has failed"
+	case seen.Eval.Verdict != lifecycle.Converged && !crashes: // a new image may be the fix for a crash
+		s.unfit = "is unfinished, or not all its pods are ready"
 	}
 	return s
 }
 
-func (s *subject) addPod(child lifecycle.ChildState) {
-	status := child.Object.Status()
-	for _, container := range status.Keys("status.images") {
-		s.running[container] = append(s.running[container], status.String(api.Child("status.images", container)))
-		if started := status.Time(api.Child("status.containers", container) + ".started"); started.After(s.started) {
-			s.started = started
+func (s *subject) addContainers(pods []lifecycle.ChildState) {
+	for _, name := range s.fields.Keys("spec.containers") {
+		c := container{of: s, name: name, tag: update.Tag(s.fields, name)}
+		for _, p := range pods {
+			if digest := p.Object.Status().String(api.Child("status.images", name)); digest != "" {
+				c.running = append(c.running, digest)
+			}
 		}
-	}
-	if child.Trouble.Code != "" && child.Trouble.Result.Failures >= s.trouble.Result.Failures {
-		s.trouble = child.Trouble
+		if c.tag != "" {
+			s.containers = append(s.containers, c)
+		}
 	}
 }
 
-func (s *subject) readHistory() {
-	for _, rev := range s.history.Revs() {
-		if !rev.IsRev || rev.Refused != "" || len(rev.Parents) == 0 { // the first revision may be the export of another deployment
+func (s *subject) addArchitectures(c lifecycle.Cluster, pods []lifecycle.ChildState) {
+	allowed := selector.Of(c, s.key.Namespace)
+	for _, m := range c.Objects("Machine") {
+		name, architecture := m.Key.Name, m.Status().String("status.architecture")
+		hasPod := slices.ContainsFunc(pods, func(p lifecycle.ChildState) bool { return p.Object.Status().String("status.machine") == name })
+		if architecture == "" {
 			continue
 		}
-		if sets(rev, update.FieldTrial) {
-			s.last = rev
+
+		if hasPod {
+			s.inUse = append(s.inUse, architecture)
 		}
-		s.undone = sets(rev, update.FieldFailure)
+		if hasPod || (c.Belongs(name) && allowed.Allows(c, name) && pod.Suits(m, s.fields)) {
+			s.eligible = append(s.eligible, architecture)
+		}
 	}
 
-	inEffect := func(op crdt.Op) bool { return api.Below(op.Path, update.Images) && s.fields[op.Path] == op.Value }
-	s.onTrial = s.fields.Has(update.FieldTrial) && slices.ContainsFunc(s.last.Ops, inEffect)
+	slices.Sort(s.inUse)
+	slices.Sort(s.eligible)
+	s.inUse, s.eligible = slices.Compact(s.inUse), slices.Compact(s.eligible)
 }
 
-func sets(rev crdt.Rev, path string) bool {
-	return slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Kind == crdt.OpSet && op.Path == path })
+func (c container) path(below string) string { return api.Child(below, c.name) }
+
+// isSetBy reports whether a change has given the container an image.
+func (c container) isSetBy(rev crdt.Rev, image string) bool {
+	path, value := c.path(update.Images), api.Str(image)
+	return rev.Refused == "" && slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Path == path && op.Value == value })
 }
 
-// hasTried reports whether an update has ever given a container an image.
-func (s *subject) hasTried(container, image string) bool {
-	path, value := api.Child(update.Images, container), api.Str(image)
-	return slices.ContainsFunc(s.history.Revs(), func(rev crdt.Rev) bool {
-		return rev.Refused == "" && slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Path == path && op.Value == value })
-	})
-}
-
-// replaced returns the digests that an earlier revision ran, and the newest one does not. A stale mirror may still name them.
-func (s *subject) replaced() (list []string) {
-	newest := pod.DigestsAt(s.status, deployment.LoopDeployment, s.history.Number())
+// earlier returns the digests that updates have given the container or that earlier revisions ran, without those of the newest one.
+func (c container) earlier() (list []string) {
+	s := c.of
 	for _, rev := range s.history.Revs() {
-		for _, digest := range pod.DigestsAt(s.status, deployment.LoopDeployment, rev.Number) {
-			if !slices.Contains(newest, digest) && !slices.Contains(list, digest) {
-				list = append(list, digest)
+		list = append(list, pod.DigestsAt(s.status, deployment.LoopDeployment, rev.Number)...)
+		for _, op := range rev.Ops {
+			if _, digest, ok := strings.Cut(op.Value, "@"); ok && op.Path == c.path(update.Images) && rev.Refused == "" {
+				list = append(list, strings.TrimSuffix(digest, `"`))
 			}
 		}
 	}
-	return list
+
+	newest := pod.DigestsAt(s.status, deployment.LoopDeployment, s.history.Number())
+	slices.Sort(list)
+	return slices.DeleteFunc(slices.Compact(list), func(digest string) bool { return slices.Contains(newest, digest) })
+}
+
+// found returns the new image that was recorded for the container, and when it was first seen. The image is "" if there is none.
+func (c container) found() (image string, since time.Time) {
+	parts := c.of.fields.Strings(c.path(update.Found))
+	if len(parts) != 2 || !update.IsBuildOf(c.tag, parts[0]) {
+		return "", since
+	}
+
+	since, err := time.Parse(time.RFC3339, parts[1])
+	if err != nil {
+		return "", since
+	}
+	return parts[0], since
 }
 
 // editor returns the author of the last revision that no loop has written, or else the creator.
@@ -165,26 +175,16 @@ func (s *subject) editor() string {
 	return s.history.Creator()
 }
 
-// found returns the new image that was recorded for a container, and when it was first seen. The image is "" if there is none.
-func (s *subject) found(container string) (image string, since time.Time) {
-	parts := s.fields.Strings(api.Child(update.Found, container))
-	if len(parts) != 2 || !update.IsBuildOf(update.Tag(s.fields, container), parts[0]) {
-		return "", since
-	}
-
-	since, err := time.Parse(time.RFC3339, parts[1])
-	if err != nil {
-		return "", since
-	}
-	return parts[0], since
-}
-
 func (s *subject) onlyReports() bool { return s.fields.String(update.FieldMode) == update.ModeReport }
 
-// updatedAt returns the time of the last update.
-func (s *subject) updatedAt() time.Time { return time.UnixMilli(crdt.Millis(s.last.HLC)) }
+// patches collects one patch for each object.
+type patches []peer.Edit
 
-// patch returns an empty patch, which fails if the deployment has changed since this instant.
-func (s *subject) patch() peer.Edit {
-	return peer.Edit{Kind: peer.EditPatch, Key: s.key, Fields: api.Fields{}, Base: s.history.Heads()[0]}
+// of returns the patch of an object, which fails if that has changed since its history was read.
+func (p *patches) of(key api.Key, history *crdt.Object) *peer.Edit {
+	i := slices.IndexFunc(*p, func(e peer.Edit) bool { return e.Key == key })
+	if i < 0 {
+		i, *p = len(*p), append(*p, peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{}, Base: history.Heads()[0]})
+	}
+	return &(*p)[i]
 }

@@ -2,8 +2,14 @@ package updater
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"slices"
+	"strings"
+	"sync"
 	"time"
+
+	"starling.dev/starling/api"
 )
 
 // Registry reaches the registries of images, within their rate limits. The machine's image store implements it.
@@ -12,6 +18,8 @@ type Registry interface {
 	Head(ctx context.Context, tag string) (string, error)
 	// IsCopy reports whether a loaded image equals one of the registry, although their digests differ.
 	IsCopy(ctx context.Context, tag, local, remote string) (bool, error)
+	// Configs returns the digest of an image's configuration for each of some architectures for which it has one.
+	Configs(ctx context.Context, tag, digest string, architectures []string) (map[string]string, error)
 	// Ensure pulls an image.
 	Ensure(ctx context.Context, image string) (string, error)
 }
@@ -19,8 +27,11 @@ type Registry interface {
 // tags caches the answers of registries, so that a tag costs one request for each scheduled time.
 type tags struct {
 	registry Registry
-	answers  map[string]answer  // by tag
-	copies   map[[2]string]bool // by the local and the remote digest
+	copies   memo[[2]string, bool]              // by the local and the remote digest
+	configs  memo[[2]string, map[string]string] // by the image and the architectures
+
+	mu      sync.Mutex        // guards answers
+	answers map[string]answer // by tag
 }
 
 type answer struct {
@@ -29,51 +40,94 @@ type answer struct {
 	err    error
 }
 
-func newTags(r Registry) tags {
-	return tags{registry: r, answers: map[string]answer{}, copies: map[[2]string]bool{}}
+// memo keeps answers that never change. The zero value is ready.
+type memo[K comparable, V any] struct{ known sync.Map }
+
+func (m *memo[K, V]) get(key K, ask func() (V, error)) (V, error) {
+	if v, ok := m.known.Load(key); ok {
+		return v.(V), nil
+	}
+	v, err := ask()
+	if err == nil {
+		m.known.Store(key, v)
+	}
+	return v, err
 }
 
-// head returns a digest that a tag has had since a time.
-func (t tags) head(ctx context.Context, tag string, since, now time.Time) (string, error) {
-	maps.DeleteFunc(t.answers, func(_ string, a answer) bool { return now.Sub(a.at) >= retryAfter })
+func newTags(r Registry) *tags { return &tags{registry: r, answers: map[string]answer{}} }
 
+// head returns a digest that a tag has had since a time.
+func (t *tags) head(ctx context.Context, tag string, since, now time.Time) (string, error) {
+	t.mu.Lock()
+	maps.DeleteFunc(t.answers, func(_ string, a answer) bool { return now.Sub(a.at) >= retryAfter })
 	a, known := t.answers[tag]
-	if !known || a.at.Before(since) {
-		a.at = now
-		a.digest, a.err = t.registry.Head(ctx, tag)
-		t.answers[tag] = a
+	t.mu.Unlock()
+	if known && !a.at.Before(since) {
+		return a.digest, a.err
 	}
+
+	a.at = now
+	a.digest, a.err = t.registry.Head(ctx, tag)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.answers[tag] = a
 	return a.digest, a.err
 }
 
-// allEqual reports whether all running digests of a tag are the image with the digest remote.
-func (t tags) allEqual(ctx context.Context, tag string, running []string, remote string) (bool, error) {
-	for _, local := range running {
-		if local == remote {
-			continue
+// anyIdentical reports whether one of some digests of a tag is the image with the digest remote, or a loaded copy of it.
+func (t *tags) anyIdentical(ctx context.Context, tag string, digests []string, remote string) (bool, error) {
+	if slices.Contains(digests, remote) {
+		return true, nil
+	}
+	for _, local := range digests {
+		same, err := t.copies.get([2]string{local, remote}, func() (bool, error) { return t.registry.IsCopy(ctx, tag, local, remote) })
+		if same || err != nil {
+			return same, err
 		}
+	}
+	return false, nil
+}
 
-		pair := [2]string{local, remote}
-		if _, known := t.copies[pair]; !known {
-			same, err := t.registry.IsCopy(ctx, tag, local, remote)
-			if err != nil {
-				return false, err
-			}
-			t.copies[pair] = same
+// allEqual reports whether some digests are the same program as the digest remote, on all machines that may run a container. It
+// fails if remote lacks one of their architectures.
+func (t *tags) allEqual(ctx context.Context, c container, digests []string, remote string) (bool, error) {
+	for _, local := range digests {
+		same, err := t.anyIdentical(ctx, c.tag, []string{local}, remote)
+		if err == nil && !same {
+			same, err = t.isSameProgram(ctx, c, local, remote)
 		}
-		if !t.copies[pair] {
-			return false, nil
+		if err != nil || !same {
+			return false, err
 		}
 	}
 	return true, nil
 }
 
-// anyEqual is like allEqual, for at least one of the digests.
-func (t tags) anyEqual(ctx context.Context, tag string, digests []string, remote string) (bool, error) {
-	for _, local := range digests {
-		if same, err := t.allEqual(ctx, tag, []string{local}, remote); same || err != nil {
-			return same, err
-		}
+func (t *tags) isSameProgram(ctx context.Context, c container, local, remote string) (bool, error) {
+	now, err := t.configsOf(ctx, c, remote)
+	if err != nil {
+		return false, err
 	}
-	return false, nil
+	before, err := t.configsOf(ctx, c, local)
+	if err != nil && !hasCode(err, api.ImageNotFound) { // the registry may have removed it, or never had it
+		return false, err
+	}
+
+	same := true
+	for _, architecture := range c.of.eligible {
+		if before[architecture] == "" && !slices.Contains(c.of.inUse, architecture) {
+			continue // the pods can't run there today
+		}
+		if now[architecture] == "" {
+			return false, fmt.Errorf("the new image of %s is not built for %s", c.tag, architecture)
+		}
+		same = same && now[architecture] == before[architecture]
+	}
+	return same && len(before) > 0, nil
+}
+
+func (t *tags) configsOf(ctx context.Context, c container, digest string) (map[string]string, error) {
+	return t.configs.get([2]string{c.tag + "@" + digest, strings.Join(c.of.eligible, " ")}, func() (map[string]string, error) {
+		return t.registry.Configs(ctx, c.tag, digest, c.of.eligible)
+	})
 }

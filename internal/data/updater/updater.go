@@ -2,54 +2,52 @@ package updater
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/base/keyed"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 )
 
 // Config connects an updater to its peer. All fields are required.
 type Config struct {
-	Query    func(context.Context, func(*peer.Core)) error
-	Commit   func(context.Context, Change) error
+	Query func(context.Context, func(*peer.Core)) error
+	// Commit writes a change, if a majority of the voters has the same revisions of some objects as this machine.
+	Commit   func(ctx context.Context, change project.Change, basis []api.Key) error
 	Registry Registry
 	Now      func() time.Time
 }
 
-// Change is an edit of one deployment.
-type Change struct {
-	Edit    peer.Edit
-	Message string
-	// Snapshot says that the volumes concerned need snapshots first.
-	Snapshot bool
-}
-
-// Updater updates all deployments, one after the other, while its machine is the first reachable voter.
+// Updater updates all deployments with a schedule, while its machine is the first reachable voter.
 type Updater struct {
-	cfg Config
-
-	// Only Round uses these fields.
-	tags       tags
+	cfg  Config
+	tags *tags
+	// privileges is used only in the core's turns.
 	privileges access.Privileges
-	memory     map[string]*memory // by the identity of the deployment
+	// writing has a lock for each project, so that its updates see each other's snapshots.
+	writing keyed.Mutex
 
-	mu    sync.Mutex // guards found
-	found []finding.Finding
+	mu     sync.Mutex         // guards memory, and the fields busy and found of its values
+	memory map[string]*memory // by the identity of the deployment
 }
 
 // memory is the state of one deployment that a restart may lose.
 type memory struct {
+	// busy means that a step of its group runs. Only that step uses the other fields, except found.
+	busy  bool
+	found []finding.Finding
+
 	window window
 	// obstacle says why the last attempt failed, or is nil. The attempts have failed since blocked.
 	obstacle error
 	blocked  time.Time
-	// failing is the revision of an update that was seen to fail. A pod that crashes looks healthy now and then.
-	failing uint64
 }
 
 // New returns an updater. It starts nothing.
@@ -58,69 +56,93 @@ func New(cfg Config) *Updater { return &Updater{cfg: cfg, tags: newTags(cfg.Regi
 // Run runs rounds until the context ends. Without deployments to update, it waits for the core's next turn.
 func (u *Updater) Run(ctx context.Context, turned func() <-chan struct{}) error {
 	const pause = 2 * time.Second
+	var steps sync.WaitGroup
+	defer steps.Wait()
+
 	for wake.After(ctx, pause) {
 		next := turned()
-		u.Round(ctx)
-		if len(u.memory) == 0 && !wake.On(ctx, next) {
+		if !u.Round(ctx, steps.Go) && !wake.On(ctx, next) {
 			break
 		}
 	}
 	return nil
 }
 
-// Round takes the next step for each deployment. Failures become findings.
-func (u *Updater) Round(ctx context.Context) {
-	var keys []api.Key
-	if u.cfg.Query(ctx, func(c *peer.Core) { keys = followers(c) }) != nil {
-		return
+// Round starts the next step of each group whose last one has ended, and reports whether there are groups. So a slow registry holds
+// up only those that use it. Failures become findings.
+func (u *Updater) Round(ctx context.Context, start func(func())) bool {
+	var all []*subject
+	if u.cfg.Query(ctx, func(c *peer.Core) { all = followers(c) }) != nil {
+		return false
 	}
 
-	var found []finding.Finding
-	kept := map[string]*memory{}
-	for _, key := range keys {
-		var s *subject
-		if u.cfg.Query(ctx, func(c *peer.Core) { s = subjectOf(c, key) }) != nil || s == nil {
-			continue
-		}
+	for _, g := range u.claim(all) {
+		start(func() {
+			u.step(ctx, g)
+			u.release(g)
+		})
+	}
+	return len(all) > 0
+}
 
-		m := u.memory[s.id]
-		if m == nil {
-			m = &memory{}
+// claim gives the deployments their memories, and returns the groups that are not busy.
+func (u *Updater) claim(all []*subject) (free []group) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	kept := map[string]*memory{}
+	for _, s := range all {
+		if s.memory = u.memory[s.id]; s.memory == nil {
+			s.memory = &memory{}
 		}
-		kept[s.id] = m
-		u.step(ctx, s, m)
-		found = append(found, findings(s, m, u.cfg.Now())...)
+		kept[s.id] = s.memory
 	}
 	u.memory = kept
 
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.found = found
+	free = slices.DeleteFunc(groupsOf(all), func(g group) bool { return slices.ContainsFunc(g, func(s *subject) bool { return s.busy }) })
+	for _, s := range slices.Concat(free...) {
+		s.busy = true
+	}
+	return free
 }
 
-func (u *Updater) step(ctx context.Context, s *subject, m *memory) {
-	now := u.cfg.Now()
-	m.window.advance(s, now)
+func (u *Updater) release(g group) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, s := range g {
+		s.busy, s.memory.found = false, findings(s, u.cfg.Now())
+	}
+}
 
-	var err error
-	switch {
-	case s.onTrial:
-		err = u.judge(ctx, s, m)
-	case m.window.isDue(now):
-		err = u.check(ctx, s, &m.window)
-	default:
+func (u *Updater) step(ctx context.Context, g group) {
+	now := u.cfg.Now()
+	var due group
+	for _, s := range g {
+		s.window.advance(s, now)
+		if s.window.isDue(now) {
+			due = append(due, s)
+		}
+	}
+	if len(due) == 0 {
 		return
 	}
 
-	if m.obstacle == nil {
-		m.blocked = now
+	err := u.check(ctx, g, due)
+	for _, s := range due {
+		if s.obstacle == nil {
+			s.blocked = now
+		}
+		s.obstacle = err
 	}
-	m.obstacle = err
 }
 
-// Findings returns the findings of the last round.
-func (u *Updater) Findings(context.Context) ([]finding.Finding, error) {
+// Findings returns the findings of the last steps.
+func (u *Updater) Findings(context.Context) (list []finding.Finding, _ error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return slices.Clone(u.found), nil
+	for _, m := range slices.Collect(maps.Values(u.memory)) {
+		list = append(list, m.found...)
+	}
+	slices.SortStableFunc(list, func(a, b finding.Finding) int { return a.Object.Compare(b.Object) })
+	return list, nil
 }

@@ -15,7 +15,7 @@ func daemonRules() []Rule {
 			"internal/data/pair/drbd", "internal/machine/devices", "internal/machine/stephost", "peer/voters",
 			"netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "server", "store", "upgrade", "vault",
 			"volumes",
-			"internal/data/updater",
+			"internal/data/project", "internal/data/updater",
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
@@ -95,13 +95,14 @@ func serverRules() []Rule {
 			"internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage",
 			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes",
 			"volumes/record",
-			"internal/data/updater",
+			"internal/data/project", "internal/data/updater",
 		}},
 		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
 		{Of: "server/internal/changes", Own: []string{
 			"api", "api/v1", "host", "internal/auth/access", "internal/auth/trail", "internal/machine/sources", "internal/spec/admit",
 			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
 			"internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding",
+			"internal/auth/audit",
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
@@ -118,6 +119,7 @@ func serverRules() []Rule {
 			"internal/diagnose/observe", "kinds/pod", "kinds/selector", "kinds/service", "kinds/site",
 			"internal/machine/sources", "internal/spec/revisions", "internal/spec/wire", "lifecycle", "peer", "peer/engine",
 			"peer/replica",
+			"internal/data/project",
 		}},
 		{Of: "server/internal/secrets", Own: []string{
 			"api", "api/v1/...", "crdt", "internal/diagnose/inspect", "internal/machine/sources", "internal/spec/admit",

@@ -132,17 +132,21 @@ func dataRules() []Rule {
 		}},
 		{Of: "internal/data/rollback", Own: []string{
 			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
-			"peer/engine",
+			"peer/engine", "internal/spec/update",
+		}},
+		{Of: "internal/data/project", Own: []string{
+			"api", "crdt", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
+			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "internal/data/updater", Own: []string{
 			"api", "api/v1", "crdt", "internal/data/rollback", "internal/machine/sources", "internal/diagnose/finding", "internal/spec/admit",
 			"internal/spec/update", "internal/spec/wire", "kinds/deployment", "kinds/pod", "kinds/schedule", "lifecycle", "peer", "volumes/record",
-			"internal/auth/access",
+			"internal/auth/access", "internal/data/project", "kinds/selector",
 		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
 		{Of: "internal/data/snapshots", Own: []string{
 			"api", "api/v1", "internal/auth/access", "internal/data/rollback", "internal/machine/sources",
-			"internal/spec/admit", "internal/spec/wire", "peer", "volumes",
+			"internal/data/project", "internal/spec/admit", "internal/spec/wire", "peer", "volumes",
 		}},
 		{Of: "internal/data/preflight", Own: []string{"api", "api/v1", "client", "client/text"}},
 	}

@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
 )
@@ -14,6 +15,8 @@ type Set struct {
 	Message string
 	Edits   []peer.Edit
 	Mode    admit.Mode
+	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
+	Record audit.Record
 
 	Snapshots Snapshots
 	// TagPrefix begins the tags of the snapshots. It is empty for those of people.

@@ -86,7 +86,7 @@ func (w Writer) Write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 	}
 
 	// 4. Have the core check the edits, and write them to the log.
-	out, err = w.commit(writing, author, set.Message, prepared)
+	out, err = w.commit(writing, author, set, prepared)
 	if err != nil {
 		return nil, err
 	}
@@ -112,11 +112,11 @@ func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode)
 }
 
 // commit hands prepared edits to the core, and returns its answer with the warnings.
-func (w Writer) commit(ctx context.Context, who, message string, p admit.Prepared) (*apiv1.ApplyResponse, error) {
+func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepared) (*apiv1.ApplyResponse, error) {
 	var a peer.Answer
 	var origin string
-	if len(p.Edits) > 0 {
-		origin = w.Trail.Origin(ctx)
+	if len(p.Edits) > 0 || set.Record.Ends != "" {
+		origin = w.Trail.Origin(ctx, set.Record)
 	}
 	warnings, err := w.Warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
@@ -124,7 +124,7 @@ func (w Writer) commit(ctx context.Context, who, message string, p admit.Prepare
 			refusal = w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits)
 			return refusal == nil && look(c)
 		}
-		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Audit: origin, Look: permitted})
+		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Look: permitted})
 		if err == nil && refusal != nil {
 			a.Err = refusal
 		}

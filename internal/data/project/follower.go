@@ -1,0 +1,226 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+)
+
+const (
+	// longestTrial is how long a deploy is followed. An update is followed for as long as its deployments are on trial.
+	longestTrial = 24 * time.Hour
+	// lateRecords is how long a record may take to arrive, or how far a clock may be off.
+	lateRecords = time.Hour
+	// stale is the age at which a revision that is first seen is no longer undone. It may have worked while nobody was looking.
+	stale = 15 * time.Minute
+	// headStart is how long a failure is left to the command that waits for it, so that both don't write at once.
+	headStart = 10 * time.Second
+)
+
+// Author names the follower in histories. No user can have such a name.
+const Author = "loop-trial"
+
+// Follower ends the trials of all projects, while its machine is the first reachable voter. Only one goroutine may use it.
+type Follower struct {
+	Query func(context.Context, func(*peer.Core)) error
+	// Commit writes a change, if a majority of the voters has the same revisions of some objects as this machine.
+	Commit func(ctx context.Context, change Change, basis []api.Key) error
+
+	trials map[string]*trial // by change set
+	read   time.Time         // when the notes were last read; zero while another machine leads
+}
+
+// trial is the state of one revision that a restart may lose.
+type trial struct {
+	// namespace is its only project, or "" if that is unknown. keys are those of its parts.
+	namespace string
+	keys      []api.Key
+	// closed means that it needs no further look.
+	closed bool
+	// expires is zero for an update. stall is the time for which it may make no progress.
+	expires time.Time
+	stall   time.Duration
+	// seen is when it was first seen, and progress when it was last at work.
+	seen, progress time.Time
+	// later is the last change that has overtaken it. Its trouble before that no longer counts.
+	later crdt.ID
+	// failure is the first reason for which it was seen to fail, at failedAt. A pod that crashes looks healthy now and then.
+	failure  string
+	failedAt time.Time
+	// left means that its failure is recorded. It is not undone later, since a person may be deciding.
+	left bool
+}
+
+// Run runs rounds until the context ends. Without trials, it waits for the core's next turn.
+func (f *Follower) Run(ctx context.Context, turned func() <-chan struct{}) error {
+	const pause = 2 * time.Second
+	for wake.After(ctx, pause) {
+		next := turned()
+		if !f.Round(ctx) && !wake.On(ctx, next) {
+			break
+		}
+	}
+	return nil
+}
+
+// Round takes the next step in each trial, and reports whether there was any. A change that can't be written is retried.
+func (f *Follower) Round(ctx context.Context) (busy bool) {
+	if f.Query(ctx, f.discover) != nil {
+		return false
+	}
+
+	for _, set := range slices.Sorted(maps.Keys(f.trials)) {
+		t := f.trials[set]
+		if t.closed {
+			continue
+		}
+
+		var change Change
+		var due bool
+		err := f.Query(ctx, func(c *peer.Core) { change, due = t.step(c, set) })
+		if err == nil && due && f.Commit(ctx, change, t.keys) == nil {
+			t.note(change.Record)
+		}
+		busy = true
+	}
+	return busy
+}
+
+// discover adds the trials that have begun, and learns of the outcomes that commands have recorded.
+func (f *Follower) discover(c *peer.Core) {
+	now := c.Cluster(nil).Now()
+	if !Leads(c) {
+		f.trials, f.read = nil, time.Time{}
+		return
+	}
+
+	from := f.read
+	if f.read.IsZero() || f.read.After(now) || now.Sub(f.read) > longestTrial {
+		f.trials, from = map[string]*trial{}, now.Add(-longestTrial)
+	}
+	f.read = now
+
+	notes := notesSince(c, from)
+	for _, e := range slices.Concat(slices.Collect(maps.Values(notes.begun)), slices.Collect(maps.Values(notes.ended))) {
+		// A revision that was left in place after a failure may yet work, even if it was never on trial.
+		if set := cmp.Or(e.Ends, setOf(e)); (e.TrialMs > 0 || e.Outcome == Failed) && f.trials[set] == nil {
+			f.trials[set] = &trial{
+				namespace: e.Namespace, seen: now, progress: now,
+				expires: timeOf(e).Add(longestTrial), stall: time.Duration(e.TrialMs) * time.Millisecond,
+			}
+		}
+	}
+	updates := f.discoverUpdates(c, now)
+
+	for set, t := range f.trials {
+		if !updates[set] && now.After(t.expires) {
+			delete(f.trials, set)
+		} else if end := notes.End(set); end.Ends != "" {
+			t.note(end)
+		}
+	}
+}
+
+// discoverUpdates adds the updates that are on trial, and returns their change sets.
+func (f *Follower) discoverUpdates(c *peer.Core, now time.Time) map[string]bool {
+	sets := map[string]bool{}
+	for _, o := range c.Objects("Deployment") {
+		if !o.Fields.Has(update.FieldTrial) {
+			continue
+		}
+		seen, _ := c.See(o.Key)
+		last, onTrial := LastUpdate(seen.Folded)
+		if !onTrial {
+			continue
+		}
+
+		set := rollback.SetOf(last)
+		if f.trials[set] == nil {
+			f.trials[set] = &trial{namespace: o.Key.Namespace, seen: now, progress: now}
+		}
+		sets[set], f.trials[set].left = true, f.trials[set].left || HasFailedUpdate(o.Fields, last.Number)
+	}
+	return sets
+}
+
+// note takes in a recorded outcome.
+func (t *trial) note(end audit.Record) {
+	t.left = t.left || end.Outcome == Failed
+	t.closed = t.closed || end.Outcome != Failed
+}
+
+// revision returns the trial's revision. It looks through the whole project only if it lacks the keys of the parts.
+func (t *trial) revision(c *peer.Core, set string) (Revision, bool) {
+	if t.keys == nil {
+		t.keys = slices.DeleteFunc(c.Keys(), func(key api.Key) bool {
+			return t.namespace != "" && key.Namespace != "" && key.Namespace != t.namespace
+		})
+	}
+	r, found := findAmong(c, set, t.keys)
+	t.keys = r.Keys()
+	return r, found
+}
+
+// step returns the change that ends a trial, if one is due.
+func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
+	r, found := t.revision(c, set)
+	now, later := c.Cluster(nil).Now(), r.overtaken(c)
+	if !found || (later.Stamp > 0 && len(r.updatesOnTrial()) == 0) { // an update has to end, since it holds up the next
+		t.closed = true
+		return change, false
+	}
+	if later.Change != t.later {
+		t.later, t.progress, t.failure = later.Change, now, ""
+	}
+
+	v := r.Judge(c, Patience{Idle: now.Sub(t.progress), Limit: t.stall})
+	if v.AtWork {
+		t.progress = now
+	}
+	if v.Failure != "" && t.failure == "" {
+		t.failure, t.failedAt = v.Failure, now
+		t.keys = nil // some parts may have arrived after the first
+	}
+
+	switch {
+	case v.Proven:
+		return r.pass(), true
+	case t.left || t.failure == "" || now.Sub(t.failedAt) < headStart:
+		return change, false
+	}
+	change, fault := r.Fail(c, t.failure, t.seen.Sub(r.Time()) < stale)
+	return change, fault == nil // the histories were just read, so they have all revisions
+}
+
+// Leads reports whether this machine is the first reachable voter, which updates deployments and follows trials.
+func Leads(c *peer.Core) bool {
+	cluster := c.Cluster(nil)
+	if !cluster.Member(c.Self().Name).Voter {
+		return false
+	}
+	alive := slices.DeleteFunc(Voters(cluster), func(name string) bool { return !cluster.Member(name).Alive })
+	return slices.Index(alive, c.Self().Name) == 0 && !deployment.Isolated(cluster)
+}
+
+// Voters returns the names of the voters, sorted.
+func Voters(c lifecycle.Cluster) (names []string) {
+	for _, m := range c.Objects("Machine") {
+		if c.Member(m.Key.Name).Voter {
+			names = append(names, m.Key.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

@@ -1,0 +1,145 @@
+package project
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/peer"
+)
+
+// The outcomes of revisions. Notes store the first three.
+const (
+	Worked = "worked"
+	Undone = "undone" // it has failed, and all objects are back
+	Failed = "failed" // it has failed, and was left in place
+
+	RollingOut = "rolling out"
+	Works      = "works"   // it is the newest, and all its workloads run it
+	Applied    = "applied" // a later one has followed, and nobody has judged it
+)
+
+// Outcome is the state of a revision.
+type Outcome struct {
+	State  string
+	Commit string
+	// Failure is the reason for a failure. It may quote other projects, unless Namespace names the only one of the change set.
+	Failure, Namespace string
+}
+
+// HasFailed reports whether the revision is unfit to go back to.
+func (o Outcome) HasFailed() bool { return o.State == Failed || o.State == Undone }
+
+// Notes holds the notes of change sets.
+type Notes struct {
+	begun, ended map[string]audit.Entry // by change set
+}
+
+// ReadNotes collects the notes among some records. Of several outcomes, the last counts, except that an undoing is final.
+func ReadNotes(trail []audit.Entry) Notes {
+	n := Notes{begun: map[string]audit.Entry{}, ended: map[string]audit.Entry{}}
+	slices.SortFunc(trail, func(a, b audit.Entry) int { return cmp.Compare(a.Rev.Stamp, b.Rev.Stamp) })
+	for _, e := range trail {
+		switch {
+		case e.Note == audit.Note{}:
+		case e.Ends == "":
+			n.begun[setOf(e)] = e
+		case n.ended[e.Ends].Outcome != Undone:
+			n.ended[e.Ends] = e
+		}
+	}
+	return n
+}
+
+// End returns the record of a change set's outcome. It is zero if there is none.
+func (n Notes) End(set string) audit.Record { return n.ended[set].Record }
+
+// End returns the record of the revision's outcome. It is zero if there is none.
+func (r Revision) End(c *peer.Core) audit.Record { return notesSince(c, r.Time()).End(r.Set) }
+
+// HasFailedLately reports whether a failure of a change set was recorded within the time of a trial.
+func HasFailedLately(c *peer.Core, set string) bool {
+	return Outcome{State: notesSince(c, c.Cluster(nil).Now().Add(-longestTrial)).End(set).Outcome}.HasFailed()
+}
+
+// notesSince returns the notes since a time, and of at most a year.
+func notesSince(c *peer.Core, from time.Time) Notes {
+	now := c.Cluster(nil).Now()
+	return ReadNotes(peer.AuditTrailBetween(c, latest(from, now.AddDate(-1, 0, 0)).Add(-lateRecords), now.Add(lateRecords)))
+}
+
+// Outcomes returns the outcome of each revision of a project.
+func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
+	notes, failures := ReadNotes(peer.AuditTrail(c)), knownFailures{core: c, byKey: map[api.Key]Failures{}}
+	list := make([]Outcome, len(revisions))
+	for i, r := range revisions {
+		end := notes.End(r.Set)
+		o := Outcome{State: end.Outcome, Commit: notes.begun[r.Set].Commit, Failure: end.Detail, Namespace: end.Namespace}
+
+		switch {
+		case i == len(revisions)-1 && o.State != Undone:
+			o = r.current(c, o)
+		case o.State == "":
+			o.State, o.Failure, o.Namespace = Applied, failures.of(r), r.namespace()
+			if o.Failure != "" {
+				o.State = Failed
+			}
+		}
+		list[i] = o
+	}
+	return list
+}
+
+// current returns the outcome of the newest revision, which may differ from the recorded one by now.
+func (r Revision) current(c *peer.Core, o Outcome) Outcome {
+	switch v := r.Judge(c, Patience{}); {
+	case v.Proven, v.Converged && o.State != Failed: // a pod that crashes looks healthy now and then
+		o.State, o.Failure = Works, ""
+	case o.State != "":
+	case v.Failure != "":
+		o.State, o.Failure, o.Namespace = Failed, v.Failure, r.namespace()
+	default:
+		o.State = RollingOut
+	}
+	return o
+}
+
+// knownFailures finds the failures of revisions without a note, as long as their workloads remember them.
+type knownFailures struct {
+	core   *peer.Core
+	trials Trials
+	byKey  map[api.Key]Failures
+}
+
+func (k *knownFailures) of(r Revision) string {
+	for _, p := range r.Parts {
+		if !p.IsRev || p.History.Deleted() {
+			continue
+		}
+		if _, known := k.byKey[p.Key]; !known {
+			k.byKey[p.Key] = k.trials.Failures(k.core, p.Key)
+		}
+
+		reason := k.byKey[p.Key][strconv.FormatUint(p.Number, 10)]
+		if o, exists := k.core.Cluster(nil).Object(p.Key); exists {
+			if run := o.Status().Sub(fmt.Sprint("status.runs.rev", p.Number)); run.String("state") == job.Failed {
+				reason = run.String("message")
+			}
+		}
+		if reason != "" {
+			return fmt.Sprintf("%s: %s", p.Key, firstPart(reason))
+		}
+	}
+	return ""
+}
+
+func setOf(e audit.Entry) string { return rollback.SetOf(e.Rev) }
+
+func timeOf(e audit.Entry) time.Time { return time.UnixMilli(crdt.Millis(e.Rev.HLC)) }

@@ -1,0 +1,109 @@
+package project
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+)
+
+// Report returns the lines that tell a person the state of a revision after its failure, and the way back. end is its outcome.
+func (r Revision) Report(c *peer.Core, end audit.Record) (lines []string) {
+	command, withData := r.wayBack(c, end.HasRun)
+	switch {
+	case end.Outcome == Undone && withData:
+		return []string{fmt.Sprintf("The data was not rolled back. If the new program has changed it, `%s` restores it.", command)}
+	case end.Outcome == Undone:
+		return nil
+	case len(r.undoable()) == 0:
+		return []string{"There is no earlier version to go back to. The new objects stay, so that `peer why` can explain them."}
+	}
+
+	if obstacle := r.Obstacle(c); obstacle != "" {
+		lines = append(lines, "Nothing was undone, since "+obstacle+".")
+	}
+	lines = append(lines, r.whoRunsWhat(c)...)
+	if withData {
+		return append(lines, fmt.Sprintf("To go back with the data, and set later writes aside, run `%s`.", command))
+	}
+	return append(lines, fmt.Sprintf("To go back, if the earlier programs suit the data, run `%s`.", command))
+}
+
+// wayBack returns the command that undoes a revision. It restores data if a new program has run, and there are snapshots.
+func (r Revision) wayBack(c *peer.Core, hasRun bool) (command string, withData bool) {
+	if _, fault := rollback.FindSet(c, r.Set); fault == nil && hasRun {
+		return "peer rollback " + r.Set + " --with-data", true
+	}
+
+	if namespace := r.namespace(); namespace != "" {
+		revisions := Revisions(c, namespace)
+		if last := len(revisions) - 1; last > 0 && revisions[last].Set == r.Set { // otherwise later revisions would go too
+			if earlier := previous(Outcomes(c, revisions), last); earlier >= 0 {
+				return fmt.Sprintf("peer rollback project/%s --to %d", namespace, earlier+1), false
+			}
+		}
+	}
+	return "peer rollback " + r.Set, false
+}
+
+// whoRunsWhat returns a line for each workload, with the revisions of its project that its pods run.
+func (r Revision) whoRunsWhat(c *peer.Core) (lines []string) {
+	projects := map[string][]Revision{}
+	for _, w := range r.workloads(c) {
+		key := w.Object.Key
+		if projects[key.Namespace] == nil {
+			projects[key.Namespace] = Revisions(c, key.Namespace)
+		}
+		lines = append(lines, fmt.Sprintf("  %s: %s", key, w.describe(projects[key.Namespace])))
+	}
+	return lines
+}
+
+func (w workload) describe(revisions []Revision) string {
+	if w.isJob() {
+		return fmt.Sprintf("revision %d, %s", w.lastWith(revisions, w.Folded.Number()), w.Object.Status().String("status.last"))
+	}
+
+	counts := map[string]int{}
+	for _, p := range w.pods {
+		counts[w.describePod(revisions, p)]++
+	}
+	var groups []string
+	for _, state := range slices.Sorted(maps.Keys(counts)) {
+		if counts[state] == len(w.pods) {
+			return state
+		}
+		groups = append(groups, fmt.Sprintf("%s (%d of %d pods)", state, counts[state], len(w.pods)))
+	}
+	if len(groups) == 0 {
+		return "no pod"
+	}
+	return strings.Join(groups, "; ")
+}
+
+func (w workload) describePod(revisions []Revision, p lifecycle.ChildState) string {
+	number := w.lastWith(revisions, w.revisionOf(p))
+	switch {
+	case !w.mayRunItsSpec(p):
+		return fmt.Sprintf("revision %d has not started", number)
+	case w.silent[p.Object.Key]:
+		return fmt.Sprintf("revision %d, on a silent machine", number)
+	case p.Trouble.Code != "" || p.Progressing:
+		return fmt.Sprintf("revision %d, not ready", number)
+	}
+	return fmt.Sprintf("revision %d", number)
+}
+
+// lastWith returns the number of the project's last revision in which the workload's pods had the spec of one of its own revisions.
+func (w workload) lastWith(revisions []Revision, own uint64) int {
+	replaces := func(p Part) bool { return p.History.ID() == w.Folded.ID() && p.Number > own && w.changesPods(p) }
+	if next := slices.IndexFunc(revisions, func(r Revision) bool { return slices.ContainsFunc(r.Parts, replaces) }); next >= 0 {
+		return next
+	}
+	return len(revisions)
+}

@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/peer"
+)
+
+// These tests have a trial meet a person, a silent machine, or a slow job.
+
+const mountsData = "mounts: {data: {path: /data}},"
+
+func (f *following) wantObstacle(want string) {
+	f.t.Helper()
+	all := f.revisions()
+	if got := all[1].Obstacle(f.leader().core); !strings.Contains(got, want) {
+		f.t.Fatalf("the obstacle to undoing the deploy is %q, want %q", got, want)
+	}
+}
+
+func TestAStopHidesNoRunOfAnImage(t *testing.T) {
+	f := newFollowing(t, withoutJobs(built(0), withVolume, mountsData))
+	f.runRounds(2)
+	f.broken, f.brokenIn = 1, "web"
+	f.ship(f.leader(), withoutJobs(built(1), withVolume, mountsData))
+	f.runFor(10 * time.Second)
+	f.patch("worker", "lifecycle.target", api.TargetStopped)
+	f.after(4, 0, []int{0})
+	f.wantOutcomes(project.Applied, project.Failed)
+}
+
+func TestASilentMachineMayRunTheImage(t *testing.T) {
+	const pinned = withVolume + "require: {node.hostname: m3},"
+	f := followingOn(t, 3, withoutJobs(built(0), pinned, mountsData))
+	f.runRounds(2)
+	f.machines[2].kill()
+	f.ship(f.leader(), withoutJobs(built(1), pinned, mountsData))
+	f.runFor(time.Minute)
+	f.wantObstacle("the new image of deployment/worker may have run")
+}
+
+func TestAMigrationThatIsAboutToRunIsAnObstacle(t *testing.T) {
+	f := newMigrated(t, 1)
+	f.ship(f.leader(), migrated(built(1), ""))
+	f.wantObstacle("job/migrate still runs")
+}
+
+func TestAConfigOfSomeoneElseUndoesNoDeploy(t *testing.T) {
+	const uses = `env: {LEVEL: "${config/app:level}"},`
+	f := newFollowing(t, withoutJobs(built(0), "", uses)+"\n---\n{kind: Config, name: app, spec: {values: {level: info}}}")
+	f.runRounds(2)
+	f.ship(f.leader(), withoutJobs(built(1), "", uses))
+	f.round()
+	f.apply(f.leader(), "{kind: Config, name: app, spec: {values: {level: wrong}}}")
+	f.broken, f.brokenIn = 1, "worker"
+	f.runRounds(5)
+	if all := f.revisions(); len(all) != 3 {
+		t.Errorf("the project has %d revisions, want no way back after the third", len(all))
+	}
+	f.wantObstacle("someone has changed config/app")
+}
+
+func TestAConcurrentEditIsNotUndone(t *testing.T) {
+	f := followingOn(t, 3, withoutJobs(built(0), "", ""))
+	f.runRounds(2)
+	scale := peer.Edit{Kind: peer.EditPatch, Key: followerKey, Fields: api.Fields{"spec.replicas": api.Int(2)}}
+	f.machines[1].post(peer.Write{Author: "user:bob", Edits: []peer.Edit{scale}})
+	f.ship(f.leader(), withoutJobs(built(1), "", ""))
+
+	for _, r := range f.revisions()[1:] {
+		if obstacle := r.Obstacle(f.leader().core); !strings.Contains(obstacle, "someone has changed deployment/web") {
+			t.Errorf("the obstacle to undoing the change of %s is %q", r.Parts[0].Author, obstacle)
+		}
+	}
+}
+
+func TestATrialThatNobodyHasFollowedIsNotUndone(t *testing.T) {
+	f := newFollowing(t, withoutJobs(built(0), "", ""))
+	f.runRounds(2)
+	f.ship(f.leader(), withoutJobs(built(1), "", ""))
+	f.runFor(20 * time.Minute) // as under a voter of an earlier release
+	f.broken = 1
+	f.runContainer(f.leader(), sortedIDs(f.leader().host.pods)[0])
+	f.after(6, 0, []int{1, 1})
+	f.wantOutcomes(project.Applied, project.Failed)
+}
+
+func TestAnApplyThatWasRepairedHasWorked(t *testing.T) {
+	f := newFollowing(t, withoutJobs(built(0), "", ""))
+	f.apply(f.leader(), withoutJobs(built(1), "", ""))
+	change, fault := f.revisions()[1].Fail(f.leader().core, "its image was not loaded yet", false)
+	if fault != nil || f.commit(t.Context(), change, nil) != nil {
+		t.Fatal(fault)
+	}
+	f.runRounds(3)
+
+	f.apply(f.leader(), withoutJobs(built(2), "", ""))
+	f.rollBack("")
+	f.after(2, 0, []int{1, 1})
+}
