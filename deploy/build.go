@@ -31,7 +31,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 )
 
-// Session is one run of `peer deploy`. All fields but Builder, Snapshot and NoSnapshot are required.
+// Session is one run of `peer deploy`. All fields but Builder, Snapshot, NoSnapshot and Commit are required.
 type Session struct {
 	Peer   *client.Client
 	Author string
@@ -43,8 +43,9 @@ type Session struct {
 	Log     io.Writer
 	Say     func(format string, args ...any)
 	Applied func(*apiv1.ApplyResponse)
-	// Snapshot and NoSnapshot are those of [apiv1.ApplyRequest].
+	// Snapshot, NoSnapshot and Commit are those of [apiv1.ApplyRequest].
 	Snapshot, NoSnapshot bool
+	Commit               string
 	// Namespace is that of a Dockerfile's deployment, unless its name has one. Optional.
 	Namespace string
 	// FailOnMissingImage ends a rollout whose image does not exist. Otherwise, it may be loaded or pushed until Timeout.

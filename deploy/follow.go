@@ -42,6 +42,7 @@ func (w *watcher) awaitAll(ctx context.Context, done *apiv1.ApplyResponse) error
 	if len(w.workloads) > 0 {
 		failed, err := w.follow(ctx)
 		if failed != "" {
+			w.recordFailure(ctx, done, failed)
 			return fmt.Errorf("the rollout failed: %s", failed)
 		}
 		if err != nil {
@@ -56,6 +57,13 @@ func (w *watcher) awaitAll(ctx context.Context, done *apiv1.ApplyResponse) error
 		}
 	}
 	return nil
+}
+
+// recordFailure marks a change set in the history. The failure is reported even if that does not work, as with an older peer.
+func (w *watcher) recordFailure(ctx context.Context, done *apiv1.ApplyResponse, reason string) {
+	if done.GetChangeSet() != "" && ctx.Err() == nil {
+		_, _ = w.Peer.FailRevision(ctx, &apiv1.FailRevisionRequest{ChangeSet: done.GetChangeSet(), Reason: reason, Author: w.Author})
+	}
 }
 
 // awaitOutcome waits until an object without pods has converged. For a workload, which has, it checks the revision.

@@ -176,7 +176,7 @@ func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) st
 	}
 	for _, s := range late {
 		if _, err := client.Holds(s, "converged"); err != nil {
-			return err.Error()
+			return err.Error() + w.lastOutput(ctx, s.GetObject(), pods)
 		}
 	}
 	patience := max(w.Timeout, probeTime(pods))

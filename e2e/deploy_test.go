@@ -135,7 +135,8 @@ services:
 	const passing = `services: {check: {image: "acme/web", restart: "no", command: [--exit-after=0s]},
   web: {command: [--no-such-flag], depends_on: {check: {condition: service_completed_successfully}}}}`
 	write("compose.override.yaml", passing)
-	says(t, c.ask(t, 3, "", "deploy", dir, "--builder", "buildah").String(), "job/built/check stays", "the version before is back")
+	a = c.ask(t, 3, "", "deploy", dir, "--builder", "buildah")
+	says(t, a.String(), "job/built/check has succeeded", "deployment/built/web: revision", "peer rollback project/built")
 	says(t, c.must(t, 3, "delete", "-f", filepath.Join(dir, "compose.yaml")), "job/built/check deleted")
 }
 

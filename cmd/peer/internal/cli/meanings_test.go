@@ -25,17 +25,17 @@ func TestAWriteIsRefusedIfItsNameMayMeanSomethingElse(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	f.run(t, "stop", "blog").wantErr(t, exit.Error, "was the name of an app", "namespace/blog")
+	f.run(t, "stop", "blog").wantErr(t, exit.Error, "was the name of an app", "project/blog")
 	f.inContext(t, home, "", "context use local -n staging").wantOut(t)
 	for line, want := range map[string]string{
 		"delete secret/db":                  "write secret/staging/db or secret/default/db",
 		"secret rm registries":              "write secret/default/registries or secret/staging/registries",
 		"rollback config/old":               "write config/staging/old or config/default/old",
 		"volume discard volume/v m1/1":      "write volume/staging/v or volume/default/v",
-		"stop shop":                         "write namespace/shop",
-		"restart shop":                      "write namespace/shop",
-		"switch shop stopped":               "write namespace/shop",
-		"rollback shop --with-data":         "write namespace/shop",
+		"stop shop":                         "write project/shop",
+		"restart shop":                      "write project/shop",
+		"switch shop stopped":               "write project/shop",
+		"rollback shop --with-data":         "write project/shop",
 		"rollback shop --with-data -n a":    "but -n names a",
 		"rollback ns/shop --with-data -n a": "but -n names a",
 		"rollback 5f0c9a3be1d2 -n a":        "leave out -n",

@@ -15,8 +15,8 @@ import (
 // namingCommands take the names of objects, or files of them. They have -n. A group stands for its subcommands.
 var namingCommands = []string{
 	"alert", "analyze", "apply", "can", "cp", "delete", "deploy", "diff", "edit", "exec", "forward", "job", "logs", "plan",
-	"port-forward", "restart", "rm", "roll", "rollback", "run", "scale", "secret", "start", "stop", "switch", "undelete", "volume", "wait",
-	"compose", "container", "maintenance", "rollout", "service",
+	"port-forward", "restart", "rm", "roll", "rollback", "run", "scale", "secret", "start", "stop", "switch", "undelete", "update",
+	"volume", "wait", "compose", "container", "maintenance", "rollout", "service",
 }
 
 // listingCommands cover many objects unless one is named. They have -n and -A.

@@ -27,8 +27,8 @@ no leader. Any manager accepts any command. A member runs pods, but can't change
   peer logs NAME    read the output of an app
 
 A NAME is an app (web), a project (shop), or an app of a project (shop/web, or web -n shop). A project is a
-namespace. Write any other object as KIND/NAME or KIND/NAMESPACE/NAME. On a terminal, status, why, history and events
-also take its bare name, if that is unique.
+namespace; project/shop names it even if an app is called shop. Write any other object as KIND/NAME or
+KIND/NAMESPACE/NAME. On a terminal, status, why, history and events also take its bare name, if that is unique.
 
 Each peer answers from its own copy of the cluster, and names the machines that it can't reach on standard error.
 Tables fit a terminal; pipes and -o wide get whole values. TERM=dumb turns off colours and progress lines.
@@ -72,8 +72,8 @@ func addCommands(c *command.Parts, root *cobra.Command) {
 		specs.DeployCommand(c), specs.ApplyCommand(c), specs.PlanCommand(c), inspect.AppsCommand(c), inspect.GetCommand(c),
 		inspect.StatusCommand(c), inspect.WhyCommand(c), containers.LogsCommand(c), specs.RollbackCommand(c), dashboard.Command(c, runLine))
 	command.AddGroup(root, "Workload",
-		containers.WithLike(c, workloads.RunCommand(c)), specs.EditCommand(c), specs.DeleteCommand(c), workloads.RestartCommand(c),
-		workloads.StopCommand(c), workloads.StartCommand(c), workloads.MaintenanceCommand(c),
+		containers.WithLike(c, workloads.RunCommand(c)), specs.EditCommand(c), specs.DeleteCommand(c), specs.UpdateCommand(c),
+		workloads.RestartCommand(c), workloads.StopCommand(c), workloads.StartCommand(c), workloads.MaintenanceCommand(c),
 		workloads.SwitchCommand(c), workloads.RollCommand(c), workloads.WaitCommand(c), withList(c, workloads.JobCommand(c)))
 	command.AddGroup(root, "Container",
 		containers.ExecCommand(c), containers.CopyCommand(c), containers.ForwardCommand(c), inspect.TopCommand(c))

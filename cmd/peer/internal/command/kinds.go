@@ -93,6 +93,9 @@ func (r *Resolver) parseKey(ctx context.Context, s string, counts presence) (api
 	if k, ok, _ := all.Counterpart(word); ok {
 		return r.parseWithKind(ctx, all, k.Name+"/"+rest, counts)
 	}
+	if project, ok := r.NamedProject(ctx, []string{s}); ok {
+		return api.Key{}, r.noObject(ctx, project)
+	}
 	if key, err := all.ParseKey("pod/" + s); err == nil {
 		if key, ok := r.workload(ctx, key); ok {
 			return key, r.CheckGiven(key)

@@ -65,6 +65,17 @@ func (c *Parts) Change(ctx context.Context, message string, edits ...*apiv1.Edit
 	return nil
 }
 
+// Revisions returns the revisions of the project that a request names.
+func (c *Parts) Revisions(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error) {
+	req.Revisions = true
+	got, err := c.Conn.Peer().History(ctx, req)
+	if len(got.GetEntries()) > 0 {
+		return nil, api.Errorf(api.Invalid, "the peer of %s is too old for the revisions of a project; run `peer upgrade`",
+			got.GetView().GetMachine())
+	}
+	return got, err
+}
+
 // Workloads returns a session that acts and prints for this command line.
 func (c *Parts) Workloads() workloads.Session {
 	return workloads.Session{Peer: c.Conn.Peer(), Author: c.Conn.Author(), Out: c.Term.Logs(), Say: c.Term.Say}

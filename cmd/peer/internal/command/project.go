@@ -15,14 +15,20 @@ import (
 	"starling.dev/starling/kinds/selector"
 )
 
+const projectWord = "project"
+
 // projectName is an argument that may name a project.
 type projectName struct {
 	namespace string
-	isBare    bool // it was written as NAME, and not as namespace/NAME
+	isBare    bool // it was written as NAME
+	isCertain bool // it was written as project/NAME, and not as namespace/NAME, which may be the Namespace
 }
 
-// parseProject reports false unless the arguments are NAME, namespace/NAME, or the latter in two words.
+// parseProject reports false unless the arguments are NAME, project/NAME, namespace/NAME, or one of the latter in two words.
 func (r *Resolver) parseProject(ctx context.Context, args []string) (projectName, bool) {
+	if len(args) == 2 && args[0] == projectWord {
+		args = []string{args[0] + "/" + args[1]}
+	}
 	args = r.WithKind(ctx, args)
 	if len(args) != 1 {
 		return projectName{}, false
@@ -30,20 +36,36 @@ func (r *Resolver) parseProject(ctx context.Context, args []string) (projectName
 
 	word, name, hasKind := strings.Cut(args[0], "/")
 	if !hasKind {
-		return projectName{fromCompose(word), true}, word != ""
+		return projectName{namespace: fromCompose(word), isBare: true}, word != ""
 	}
-	if word == "ns" && anyWorkload(ctx, api.Key{Namespace: word, Name: name}, r.hasExisted) { // an app of the project ns
-		return projectName{}, false
+	if (word == "ns" || word == projectWord) && anyWorkload(ctx, api.Key{Namespace: word, Name: name}, r.hasExisted) {
+		return projectName{}, false // an app of a project that has this word as its name
 	}
-	kind, _ := r.kindOrCounterpart(ctx, word)
-	return projectName{fromCompose(name), false}, selector.Is(api.Key{Kind: kind.Name}) && name != "" && !strings.Contains(name, "/")
+
+	kind, isKind := r.kindOrCounterpart(ctx, word)
+	p := projectName{namespace: fromCompose(name), isCertain: word == projectWord && !isKind}
+	return p, (p.isCertain || selector.Is(api.Key{Kind: kind.Name})) && name != "" && !strings.Contains(name, "/")
+}
+
+// NamedProject reports whether the arguments are project/NAME, and returns the name. The project may not exist.
+func (r *Resolver) NamedProject(ctx context.Context, args []string) (string, bool) {
+	if len(args) == 0 || (args[0] != projectWord && !strings.HasPrefix(args[0], projectWord+"/")) {
+		return "", false
+	}
+	p, ok := r.parseProject(ctx, args)
+	return p.namespace, ok && p.isCertain
+}
+
+// CheckProject fails for a name that no project can have, or that contradicts -n.
+func (r *Resolver) CheckProject(name string) error {
+	return cmp.Or(CheckNamespace("the project", name), r.checkGivenProject(projectName{namespace: name}))
 }
 
 // isShadowed reports whether an object takes precedence over a project: for a bare name a workload or a Compose service, and
 // otherwise the Namespace.
 func (r *Resolver) isShadowed(ctx context.Context, p projectName, counts presence) bool {
 	if !p.isBare {
-		return counts(ctx, api.Key{Kind: selector.NamespaceKind, Name: p.namespace})
+		return !p.isCertain && counts(ctx, api.Key{Kind: selector.NamespaceKind, Name: p.namespace})
 	}
 	key := api.Key{Namespace: r.NamespaceOfNames(), Name: p.namespace}
 	return anyWorkload(ctx, key, counts) || r.guestError(ctx, key) != nil
@@ -89,7 +111,7 @@ func (r *Resolver) ProjectToChange(ctx context.Context, args []string) (string, 
 		return "", nil
 	}
 	if p.isBare && r.isShadowed(ctx, p, r.hasExisted) {
-		return "", fmt.Errorf("%s was the name of an app; for the whole project, write namespace/%[1]s", p.namespace)
+		return "", fmt.Errorf("%s was the name of an app; for the whole project, write project/%[1]s", p.namespace)
 	}
 	return p.namespace, r.checkChange(p)
 }
@@ -101,6 +123,21 @@ func (r *Resolver) ProjectToRestore(ctx context.Context, args []string) (string,
 		return "", nil
 	}
 	return p.namespace, r.checkChange(p)
+}
+
+// ProjectToRollBack is like ProjectToChange, but the project may have no objects left, and a deleted object takes precedence.
+func (r *Resolver) ProjectToRollBack(ctx context.Context, args []string) (string, error) {
+	p, ok := r.parseProject(ctx, args)
+	if !ok || r.isShadowed(ctx, p, r.hasExisted) {
+		return "", nil
+	}
+	if !p.isCertain {
+		got, _ := r.conn.Peer().History(ctx, &apiv1.HistoryRequest{Key: &apiv1.Key{Namespace: p.namespace}, Revisions: true})
+		if len(got.GetRevisions()) == 0 || r.checkGivenProject(p) != nil { // the caller's request for an object reports the error
+			return "", nil
+		}
+	}
+	return p.namespace, cmp.Or(CheckNamespace("the project", p.namespace), r.checkChange(p))
 }
 
 // IsTokenProject reports whether the arguments are the bare name of the token's namespace. For logs and rollbacks with data, that
@@ -119,7 +156,7 @@ func (r *Resolver) OnlyProject(ctx context.Context, args []string) (string, erro
 	if !ok && args[0] != "" {
 		return "", fmt.Errorf("%s is no project; for one app, run `peer status %[1]s`", args[0])
 	}
-	return p.namespace, cmp.Or(CheckNamespace("the project", p.namespace), r.checkGivenProject(p))
+	return p.namespace, r.CheckProject(p.namespace)
 }
 
 func (r *Resolver) checkGivenProject(p projectName) error {
@@ -132,7 +169,7 @@ func (r *Resolver) checkGivenProject(p projectName) error {
 // checkChange fails if a change would reach a project outside the chosen namespace by a bare name, or in spite of -n.
 func (r *Resolver) checkChange(p projectName) error {
 	if chosen := r.Default(); p.isBare && r.given == "" && chosen != "" && chosen != p.namespace {
-		return fmt.Errorf("your default namespace %s has no app %s; for the whole project, write namespace/%[2]s", chosen, p.namespace)
+		return fmt.Errorf("your default namespace %s has no app %s; for the whole project, write project/%[2]s", chosen, p.namespace)
 	}
 	return r.checkGivenProject(p)
 }

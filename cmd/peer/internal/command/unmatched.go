@@ -55,6 +55,23 @@ func (r *Resolver) unmatchedError(ctx context.Context, key api.Key) error {
 	return api.Errorf(api.NotFound, "%s does not exist as an app, a pod or a project%s", key.Name, advice)
 }
 
+// noObject returns the error for project/NAME where a command finds no such project, or needs an object.
+func (r *Resolver) noObject(ctx context.Context, project string) error {
+	if err := r.CheckProject(project); err != nil {
+		return err
+	}
+	objects, err := r.ObjectsIn(ctx, project)
+	if err != nil {
+		return err
+	}
+	if len(objects) > 0 {
+		return api.Errorf(api.Invalid, "%s is a project; name one of the objects that `peer get -n %[1]s` lists", project)
+	}
+
+	advice := cmp.Or(r.similarProject(ctx, project), "; `peer get namespaces` lists the projects")
+	return api.Errorf(api.NotFound, "the project %s has no objects%s", project, advice)
+}
+
 // noWorkload returns the error for a name that its namespace lacks. The advice may be empty.
 func noWorkload(key api.Key, advice string) error {
 	advice = cmp.Or(advice, "; `peer get -n "+key.Namespace+"` lists its objects")

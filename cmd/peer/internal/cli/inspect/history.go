@@ -17,6 +17,10 @@ const historyHelp = `List the changes of an object, a project or the whole clust
 is marked *, and those of a deployment that failed lately say so. Only --diff shows values other than images and
 replicas. A project's list leaves out the pods that its apps have made, unless --by selects their author.
 
+project/NAME lists the revisions of a project: the change sets that have changed its specs, with their git commit and their
+outcome. A deploy or an update has "worked" after a minute of running; one that has failed is "undone", or else "failed".
+The newest revision is "rolling out" or "works". An earlier apply is "applied", unless it is known to have failed.
+
 Concurrent revisions get a suffix, as in 5.1717, and their merge is called 5.1717+5.4993. People's changes are kept
 forever; an object that a loop created is forgotten a day after its deletion.
 
@@ -31,8 +35,9 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 	var diff, audit bool
 	cmd := &cobra.Command{
 		Use: "history [OBJ|PROJECT]", Short: "List changes and their authors",
-		Long:              historyHelp,
-		Example:           "  peer history web --diff\n  peer history --by 'user:*' --since 1h\n  peer history --audit",
+		Long: historyHelp,
+		Example: "  peer history web --diff\n  peer history project/shop\n" +
+			"  peer history --by 'user:*' --since 1h\n  peer history --audit",
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -40,17 +45,21 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 				return api.Errorf(api.Invalid, "--audit shows no fields; leave out --diff, or use it without --audit")
 			}
 
-			key, err := historyKey(cmd.Context(), c, args, audit)
-			if err != nil {
-				return err
-			}
 			from, err := c.Clock.Since(since)
 			if err != nil {
 				return err
 			}
-			got, err := c.Conn.Peer().History(cmd.Context(), &apiv1.HistoryRequest{
-				Key: key, By: authors.By, NotBy: authors.NotBy, SinceMs: from, Diff: diff, Audit: audit,
-			})
+			req := &apiv1.HistoryRequest{By: authors.By, NotBy: authors.NotBy, SinceMs: from, Diff: diff, Audit: audit}
+			if project, ok := c.Keys.NamedProject(cmd.Context(), args); ok && !audit {
+				return showRevisions(cmd.Context(), c, project, req, output)
+			}
+
+			key, err := historyKey(cmd.Context(), c, args, audit)
+			if err != nil {
+				return err
+			}
+			req.Key = key
+			got, err := c.Conn.Peer().History(cmd.Context(), req)
 			if err != nil {
 				return c.Keys.WithSuggestion(cmd.Context(), key, err)
 			}
@@ -73,6 +82,18 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().BoolVar(&audit, "audit", false, "list the audit trail: people's changes, exec, cp, forward and reveal, with their origin")
 	c.Term.TableFlag(cmd, &output)
 	return cmd
+}
+
+func showRevisions(ctx context.Context, c *command.Parts, project string, req *apiv1.HistoryRequest, output string) error {
+	if err := c.Keys.CheckProject(project); err != nil {
+		return err
+	}
+	req.Key = &apiv1.Key{Namespace: project}
+	got, err := c.Revisions(ctx, req)
+	if err != nil {
+		return err
+	}
+	return c.Term.Show(got, output, c.Term.Style().Revisions(got.GetRevisions(), req.GetDiff()))
 }
 
 // historyKey returns the object or project that the arguments of history name. Users are no objects, but the audit trail has their changes.

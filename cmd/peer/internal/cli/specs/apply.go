@@ -55,6 +55,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 			}
 			req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.Conn.Author()}
 			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+			req.Commit = gitCommit(cmd.Context(), from.files[0])
 			if err := preflight.Snapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
 				return located(err, specs)
 			}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -18,23 +19,27 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/volume"
 )
 
 const deleteHelp = "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\n" +
 	"Secrets, and the volumes of pods, stay until they are deleted by name.\n" +
-	"The data of a volume is kept for another 24 hours."
+	"The data of a volume is kept for another 24 hours.\n\n" +
+	"project/NAME stands for all objects of a project but its volumes, its secrets and its Namespace. `peer rollback\n" +
+	"project/NAME` restores them. With --with-data, the volumes and secrets go too; secrets can't be restored."
 
 // DeleteCommand returns `peer delete`.
 func DeleteCommand(c *command.Parts) *cobra.Command {
 	var from sources
 	var note string
+	var withData bool
 	cmd := &cobra.Command{
-		Use: "delete OBJ... | -f FILE", Short: "Delete objects",
+		Use: "delete OBJ... | project/NAME | -f FILE", Short: "Delete objects",
 		Long:              deleteHelp,
-		Example:           "  peer delete web\n  peer delete -f web.yaml\n  peer delete -f compose.yaml -n shop-preview",
+		Example:           "  peer delete web\n  peer delete -f web.yaml\n  peer delete project/shop-preview --with-data",
 		ValidArgsFunction: c.Complete.Objects,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := doomed(cmd.Context(), c, args, from)
+			keys, err := doomed(cmd.Context(), c, args, from, withData)
 			if err != nil || len(keys) == 0 {
 				return err
 			}
@@ -43,25 +48,18 @@ func DeleteCommand(c *command.Parts) *cobra.Command {
 	}
 	from.flags(cmd)
 	c.AddDryRunFlag(cmd)
+	cmd.Flags().BoolVar(&withData, "with-data", false, "of a project: delete its volumes and secrets too")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	return cmd
 }
 
-func doomed(ctx context.Context, c *command.Parts, args []string, from sources) ([]api.Key, error) {
+func doomed(ctx context.Context, c *command.Parts, args []string, from sources, withData bool) ([]api.Key, error) {
 	if len(args) == 0 && len(from.files) == 0 {
 		return nil, errors.New("name an object, or a file with -f: peer delete OBJ... | -f FILE")
 	}
-	var keys []api.Key
-	for _, a := range c.Keys.WithKind(ctx, args) {
-		if project, ok := c.Keys.Project(ctx, []string{a}); ok {
-			return nil, fmt.Errorf("%s is a project; delete it by its files, as in `peer delete -f compose.yaml -n %[1]s`, "+
-				"or name the objects that `peer get -n %[1]s` lists", project)
-		}
-		key, err := c.Keys.ParseKey(ctx, a)
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, key)
+	keys, err := namedObjects(ctx, c, args, withData)
+	if err != nil {
+		return nil, err
 	}
 	if len(from.files) == 0 {
 		return keys, nil
@@ -95,6 +93,67 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 		}
 	}
 	return append(keys, slices.DeleteFunc(applied, func(k api.Key) bool { return slices.Contains(keys, k) })...), err
+}
+
+// namedObjects returns the objects that the arguments name, also through their projects.
+func namedObjects(ctx context.Context, c *command.Parts, args []string, withData bool) (keys []api.Key, err error) {
+	hasProject := false
+	for _, a := range c.Keys.WithKind(ctx, args) {
+		if project, ok := c.Keys.NamedProject(ctx, []string{a}); ok {
+			objects, err := objectsOfProject(ctx, c, project, withData)
+			if err != nil {
+				return nil, err
+			}
+			keys, hasProject = append(keys, objects...), true
+			continue
+		}
+		if project, ok := c.Keys.Project(ctx, []string{a}); ok {
+			return nil, fmt.Errorf("%s is a project; to delete all of it but its data, run `peer delete project/%[1]s`", project)
+		}
+		key, err := c.Keys.ParseKey(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+
+	if withData && !hasProject {
+		return nil, errors.New("--with-data is for a project, as in `peer delete project/shop --with-data`; delete a volume by its name")
+	}
+	return keys, nil
+}
+
+// objectsOfProject returns the objects that people have written in a project, and says which of them stay.
+func objectsOfProject(ctx context.Context, c *command.Parts, project string, withData bool) (keys []api.Key, err error) {
+	if project == api.DefaultNamespace {
+		return nil, errors.New("the project default may hold settings of the cluster; name the objects that `peer get -n default` lists")
+	}
+	if err := c.Keys.CheckProject(project); err != nil {
+		return nil, err
+	}
+	objects, err := c.Keys.ObjectsIn(ctx, project)
+	if err != nil {
+		return nil, err
+	}
+
+	var kept []string
+	for _, o := range objects {
+		switch key := client.KeyOf(o.GetKey()); {
+		case client.ParentID(o) != "" || o.GetDeleting():
+		case !withData && (secret.Is(key) || volume.Is(key)):
+			kept = append(kept, key.String())
+		default:
+			keys = append(keys, key)
+		}
+	}
+
+	if len(keys)+len(kept) == 0 {
+		return nil, api.Errorf(api.NotFound, "the project %s has no objects; `peer get namespaces` lists the projects", project)
+	}
+	if len(kept) > 0 {
+		c.Term.Say("note: the data stays, in %s; `peer delete project/%s --with-data` deletes it", strings.Join(kept, ", "), project)
+	}
+	return keys, nil
 }
 
 func deleteEdits(keys []api.Key) (edits []*apiv1.Edit) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,19 +15,21 @@ import (
 )
 
 const deployHelp = "Build the images of a Compose file or a Dockerfile, send the layers that the cluster lacks, and follow the rollout.\n" +
-	"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\n" +
-	"image changes.\n\n" +
+	"If it fails, go back to the specs from before, unless a new program may have changed data. A Dockerfile alone becomes\n" +
+	"a deployment; if that exists, only its image changes.\n\n" +
 	namespaceHelp + "\n\n" +
 	"COMPOSE_FILE names the files; without it, compose.override.yaml is read if it exists. Specs beside a Compose file get\n" +
 	"the digests of its builds. Images are built for the architecture of the machine that answers, and named by digest.\n" +
 	"The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n\n" +
 	"The command succeeds when all pods have been ready for three seconds. A Dockerfile with one port and no HEALTHCHECK is\n" +
 	"ready when that port accepts connections. A failed job runs again; scheduled and manual jobs are neither started nor\n" +
-	"awaited. After an interruption, the rollout goes on.\n\n" +
+	"awaited. The cluster watches for another minute, and after an interruption it finishes the rollout or goes back.\n\n" +
 	"It fails if a container fails three times in a row (for a minute, if several services change), a job fails, or a\n" +
-	"deployment rejects its revision. Objects that someone else has changed meanwhile don't go back. The failed version\n" +
-	"remains a revision, so use --to in a later rollback. A missing image may be loaded or pushed until --timeout;\n" +
-	"`peer compose up` fails after three attempts to get it.\n\n" +
+	"deployment rejects its revision. A missing image may be loaded or pushed until --timeout; `peer compose up` fails\n" +
+	"after three attempts to get it.\n\n" +
+	"After a failure, all changed objects go back, and new ones stay. None goes back if a job of the deploy has succeeded or\n" +
+	"still runs, if a new image has started in a workload whose spec.rollback is 0s, as by default with volumes, or if\n" +
+	"someone has changed one of them since. The command then says what runs which revision, and how to go back.\n\n" +
 	fromDockerHelp
 
 // DeployCommand returns `peer deploy`.
@@ -43,7 +44,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 	var from sources
 	var name, note string
 	var docker fromDocker
-	d.Timeout = 5 * time.Minute
+	d.Timeout = defaultTimeout
 	cmd := &cobra.Command{
 		Use: "deploy [DIR]", Short: "Build and run a directory's Compose file or Dockerfile", Args: cobra.MaximumNArgs(1),
 		Long: deployHelp,
@@ -81,6 +82,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			d.Commit = gitCommit(ctx, append(from.files, dir)[0])
 			if err := d.RollOut(ctx, noteOf(note, specs), edits); err != nil {
 				return located(err, specs)
 			}
@@ -92,8 +94,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 	snapshotFlag(cmd)
 	cmd.Flags().StringVar(&name, "name", "", "Dockerfile: the deployment, as NAME or NAMESPACE/NAME (default: the directory's name)")
 	cmd.Flags().StringVar(&d.Builder, "builder", "", "docker, podman or buildah (default: the first that works)")
-	cmd.Flags().Var(command.Duration{To: &d.Timeout}, "timeout",
-		"go back if the rollout makes no progress for this long, beyond the time of a probe or a stop")
+	cmd.Flags().Var(command.Duration{To: &d.Timeout}, "timeout", stallUsage)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	docker.flags(cmd)
 	c.AddDryRunFlag(cmd)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,11 +15,15 @@ import (
 // changeSetName matches the name of a change set. To name an object that looks like one, write its kind too.
 var changeSetName = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-const rollbackHelp = "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
+const rollbackHelp = "Restore an earlier spec as a new revision, for one object, a project, or all objects of a change set.\n" +
 	"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n" +
 	"It prints which revision is back, and what that has changed.\n\n" +
+	"A project gets the specs, images and configs of its last earlier revision that has not failed, or of --to, and loses the\n" +
+	"objects that it did not have then, except in the namespace default. The command waits until the pods run. Secrets,\n" +
+	"volumes, the Namespace, and switches such as a stop stay. So does a job whose newer version has succeeded, since an\n" +
+	"older migration may fail on its data.\n\n" +
 	"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
-	"The newer data is set aside; the same command undoes that. The name of a namespace stands for its last such change set.\n\n" +
+	"The newer data is set aside; the same command undoes that. The name of a project stands for its last such change set.\n\n" +
 	"Such a rollback consumes the snapshots, moves the volumes back to their machines, and runs changed jobs again. It\n" +
 	"waits for each machine with one of the pods or volumes, and resumes after a power cut. Nothing fails over until the\n" +
 	"volumes have been copied again."
@@ -27,11 +32,12 @@ const rollbackHelp = "Restore an earlier spec as a new revision, for one object 
 func RollbackCommand(c *command.Parts) *cobra.Command {
 	var to, note string
 	var withData, agreed bool
+	timeout := defaultTimeout
 	cmd := &cobra.Command{
-		Use: "rollback OBJ|CHANGESET", Short: "Restore an earlier spec as a new revision",
+		Use: "rollback OBJ|PROJECT|CHANGESET", Short: "Restore an earlier spec as a new revision",
 		Long: rollbackHelp,
 		Example: "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2\n" +
-			"  peer rollback shop --with-data",
+			"  peer rollback project/shop --to 12\n  peer rollback shop --with-data",
 		Args:              command.ObjectArgs(1, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -42,6 +48,9 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 			if withData {
 				return c.Keys.WithSuggestion(cmd.Context(), req.Key, rollBackWithData(cmd.Context(), c, req, agreed))
 			}
+			if req.GetKey() != nil && req.GetKey().GetName() == "" {
+				return rollBackProject(cmd.Context(), c, req, timeout)
+			}
 			done, err := c.Conn.Peer().Rollback(cmd.Context(), req)
 			if err != nil {
 				return c.Keys.WithSuggestion(cmd.Context(), req.Key, err)
@@ -51,13 +60,28 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the revision to restore (default: the previous one)")
+	cmd.Flags().Var(command.Duration{To: &timeout}, "timeout", "of a project: "+stallUsage)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	cmd.Flags().BoolVar(&withData, "with-data", false, "restore the volumes too, from the snapshots of an apply or a deploy with --snapshot")
 	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "with --with-data: don't ask")
 	return cmd
 }
 
-// chooseRollback sets the change set or the object that the arguments name. With data, they may also name a project.
+// rollBackProject restores a revision of a project, and waits until its workloads run.
+func rollBackProject(ctx context.Context, c *command.Parts, req *apiv1.RollbackRequest, timeout time.Duration) error {
+	project := req.GetKey().GetNamespace()
+	if _, err := c.Revisions(ctx, &apiv1.HistoryRequest{Key: req.GetKey()}); err != nil { // an older peer would miss an object
+		return err
+	}
+
+	err := session(c, timeout).Revise(ctx, project, false, func() (*apiv1.ApplyResponse, error) { return c.Conn.Peer().Rollback(ctx, req) })
+	if err == nil {
+		c.Term.Say("rolled back; `peer history project/%s` lists the revisions", project)
+	}
+	return err
+}
+
+// chooseRollback sets the change set, the project or the object that the arguments name.
 func chooseRollback(ctx context.Context, keys *command.Resolver, req *apiv1.RollbackRequest, args []string, withData bool) (err error) {
 	if changeSetName.MatchString(args[0]) {
 		if keys.GivenNamespace() != "" {
@@ -67,11 +91,13 @@ func chooseRollback(ctx context.Context, keys *command.Resolver, req *apiv1.Roll
 		return nil
 	}
 
+	findProject := keys.ProjectToRollBack
 	if withData {
-		if project, err := keys.ProjectToRestore(ctx, args); project != "" || err != nil {
-			req.Key = &apiv1.Key{Namespace: project}
-			return err
-		}
+		findProject = keys.ProjectToRestore
+	}
+	if project, err := findProject(ctx, args); project != "" || err != nil {
+		req.Key = &apiv1.Key{Namespace: project}
+		return err
 	}
 	req.Key, err = keys.PastObject(ctx, args)
 	return err

@@ -18,6 +18,17 @@ that use the files' configs and secrets. If a rollout fails, is rolled back or i
 code 1; after --timeout, with code 124. Nothing is undone. A deployment can still roll back in the minute that follows.
 An image that is not found in three attempts fails the rollout, unless an unreachable machine may have it.`
 
+const defaultTimeout = 5 * time.Minute
+
+const stallUsage = "fail if the rollout makes no progress for this long, beyond the time of a probe or a stop"
+
+// session returns a session that follows rollouts for a command line.
+func session(c *command.Parts, timeout time.Duration) deploy.Session {
+	return deploy.Session{
+		Peer: c.Conn.Peer(), Author: c.Conn.Author(), Say: c.Term.Say, Applied: c.Term.Applied, Timeout: timeout, FailOnMissingImage: true,
+	}
+}
+
 // waiting holds the flags of `peer apply --wait`.
 type waiting struct {
 	on      bool
@@ -25,7 +36,7 @@ type waiting struct {
 }
 
 func (w *waiting) flags(cmd *cobra.Command) {
-	w.timeout = 5 * time.Minute
+	w.timeout = defaultTimeout
 	cmd.Flags().BoolVar(&w.on, "wait", false, "wait until the workloads run, and fail if they don't")
 	cmd.Flags().Var(command.Duration{To: &w.timeout}, "timeout", "with --wait: how long to wait at most")
 }
@@ -43,7 +54,7 @@ func (w *waiting) begin(ctx context.Context, c *command.Parts, edits []*apiv1.Ed
 		return func(*apiv1.ApplyResponse) error { return nil }, nil
 	}
 
-	follow, err := deploy.Session{Peer: c.Conn.Peer(), Say: c.Term.Say, Timeout: w.timeout, FailOnMissingImage: true}.Follow(ctx, edits)
+	follow, err := session(c, w.timeout).Follow(ctx, edits)
 	return func(done *apiv1.ApplyResponse) error {
 		err := follow(done)
 		if errors.Is(err, context.DeadlineExceeded) {

@@ -1,0 +1,71 @@
+package specs
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds"
+)
+
+const updateHelp = "Give the deployments of a project the images that their tags have now, as one revision. With the name of a\n" +
+	"deployment, look up only its tags. It needs no spec.update, and does not wait for a schedule or a minAge.\n\n" +
+	"The volumes get snapshots first. Jobs with the same tags get the images too, if they are scheduled or manual, or if the\n" +
+	"deployments depend on them; those run first. A failure is treated as by `peer deploy`. Images with a digest or below\n" +
+	"localhost/ stay, and so do single pods. Updated containers keep their images through applies and restarts."
+
+// UpdateCommand returns `peer update`.
+func UpdateCommand(c *command.Parts) *cobra.Command {
+	var note string
+	timeout := defaultTimeout
+	cmd := &cobra.Command{
+		Use: "update PROJECT|OBJ", Short: "Roll out the newest images of a project's tags",
+		Long:              updateHelp,
+		Example:           "  peer update shop\n  peer update shop/web --snapshot=false",
+		Args:              command.ObjectArgs(1, 1),
+		ValidArgsFunction: c.Complete.Object,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			project, err := c.Keys.ProjectToChange(ctx, args)
+			key := &apiv1.Key{Namespace: project}
+			if project == "" && err == nil {
+				key, err = c.Keys.OneObject(ctx, args)
+			}
+			if err != nil {
+				return err
+			}
+			if _, follows := kinds.Catalog().FieldOf(key.GetKind(), update.FieldSchedule); key.GetName() != "" && !follows {
+				const format = "%s is no project and no deployment; `peer apps` lists those, and `peer upgrade` updates Starling itself"
+				return fmt.Errorf(format, c.Keys.Shown(client.KeyOf(key)))
+			}
+
+			req := &apiv1.UpdateRequest{Key: key, Message: note, Author: c.Conn.Author(), TrialMs: timeout.Milliseconds()}
+			_, req.NoSnapshot = snapshotChoice(cmd)
+			result := "updated"
+			err = session(c, timeout).Revise(ctx, key.GetNamespace(), true, func() (*apiv1.ApplyResponse, error) {
+				done, err := c.Conn.Peer().Update(ctx, req)
+				if done.GetChangeSet() == "" {
+					result = "Nothing changes: each container runs the image that its tag has now."
+				}
+				return done, err
+			})
+			if rpc.LacksCall(err) {
+				return api.Errorf(api.Invalid, "the peer is too old for `peer update`; nothing was changed. Run `peer upgrade`")
+			}
+			if err == nil {
+				c.Term.Say("%s", result)
+			}
+			return err
+		},
+	}
+	cmd.Flags().Bool("snapshot", true, "first take snapshots of the volumes that the updated workloads and their dependencies use")
+	cmd.Flags().Var(command.Duration{To: &timeout}, "timeout", stallUsage)
+	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	return cmd
+}
