@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -62,6 +63,9 @@ func runExample(t *testing.T, script string, inLab bool) string {
 	path := "PATH=" + bin + ":" + os.Getenv("PATH")
 	if inLab {
 		c := need(t)
+		if strings.Contains(script, "postgres:17") {
+			c.must(t, 1, "image", "load", "-f", shopImages(t))
+		}
 		bash.Dir = t.TempDir()
 		bash.Env = []string{path, "HOME=" + bash.Dir, client.SocketEnv + "=" + c.lab.Socket(1)}
 		check(t, os.Symlink(c.archive(helloImage), filepath.Join(bash.Dir, "hello.tar")))

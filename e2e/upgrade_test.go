@@ -138,6 +138,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 
 	says(t, upgrade(good, "--only=m2,m4").String(), "exit code 0", "m1", "paused", "m2", "next", "done", "m3", "paused", "m4", "next", "done")
 	c.scaleInAMixedCluster(t)
+	c.deployInAMixedCluster(t)
 	if a := upgrade("finish"); a.code != 0 || strings.Count(a.out, "next") != 5 || strings.Count(a.out, "done") != 5 {
 		t.Fatal(a)
 	}

@@ -1,0 +1,2 @@
+FROM scratch
+COPY shop.py release.json /app/
