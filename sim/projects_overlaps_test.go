@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/peer"
 )
 
@@ -101,4 +103,59 @@ func TestAnApplyThatWasRepairedHasWorked(t *testing.T) {
 	f.apply(f.leader(), withoutJobs(built(2), "", ""))
 	f.rollBack("")
 	f.after(2, 0, []int{1, 1})
+}
+
+func TestTheCrashesOfTheRevisionBeforeFailNoDeploy(t *testing.T) {
+	web := func(build int) string {
+		return fmt.Sprintf("{kind: Deployment, name: web, spec: {replicas: 3, containers: {app: {image: %q}}}}", built(build))
+	}
+	f := newFollowing(t, web(0))
+	f.runRounds(2)
+	f.broken = 0
+	f.runRounds(2)
+
+	f.ship(f.leader(), web(1))
+	for range 40 { // more often than a round, to see the first moment of each pod
+		f.runFor(250 * time.Millisecond)
+		f.trials.Round(t.Context())
+	}
+	f.after(4, 0, []int{1, 1, 1})
+	f.wantOutcomes(project.Applied, project.Works)
+}
+
+func TestStoppingAnAppThatFailsDoesNotProveItsUpdate(t *testing.T) {
+	f := newFollowing(t, follower("db", updatesOften+withVolume, mountsData)+follower("web", updatesOften, ""))
+	f.build, f.broken, f.brokenIn = 1, 1, "db"
+	f.after(6, 1, []int{1, 1}, update.CodePaused, update.CodePaused)
+	f.patch("db", "lifecycle.target", api.TargetStopped)
+	f.after(4, 1, []int{1}, update.CodePaused, update.CodePaused)
+	f.wantOutcomes(project.Applied, project.Failed)
+}
+
+func TestAStoppedPodHidesNoRunOfAnImage(t *testing.T) {
+	f := newFollowing(t, withoutJobs(built(0), withVolume, mountsData))
+	f.runRounds(2)
+	f.ship(f.leader(), withoutJobs(built(1), withVolume, mountsData))
+	f.runFor(10 * time.Second)
+
+	pod := f.leader().core.Objects("Pod")[1].Key
+	f.write(f.leader(), peer.Edit{Kind: peer.EditPatch, Key: pod, Fields: api.Fields{"lifecycle.target": api.Str(api.TargetStopped)}})
+	f.wantObstacle("the new image of deployment/worker may have run")
+}
+
+func TestAnUpdateThatComesBackIsFollowedAgain(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	f.build = 1
+	change, err := f.updater.Plan(t.Context(), followerKey)
+	change.Record.TrialMs = 1
+	if err != nil || f.commit(t.Context(), change, nil) != nil {
+		t.Fatal(err)
+	}
+	f.round()
+	f.rollBack("1")
+	f.round()
+	f.rollBack("2")
+
+	f.build = 2
+	f.after(6, 2, []int{2})
 }

@@ -52,7 +52,7 @@ type trial struct {
 	// expires is zero for an update. stall is the time for which it may make no progress.
 	expires time.Time
 	stall   time.Duration
-	// seen is when it was first seen, and progress when it was last at work.
+	// seen is when it was first seen, or last held back, and progress when it was last at work.
 	seen, progress time.Time
 	// later is the last change that has overtaken it. Its trouble before that no longer counts.
 	later crdt.ID
@@ -150,7 +150,8 @@ func (f *Follower) discoverUpdates(c *peer.Core, now time.Time) map[string]bool 
 		if f.trials[set] == nil {
 			f.trials[set] = &trial{namespace: o.Key.Namespace, seen: now, progress: now}
 		}
-		sets[set], f.trials[set].left = true, f.trials[set].left || HasFailedUpdate(o.Fields, last.Number)
+		t := f.trials[set]
+		sets[set], t.closed, t.left = true, false, t.left || HasFailedUpdate(o.Fields, last.Number)
 	}
 	return sets
 }
@@ -186,8 +187,11 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	}
 
 	v := r.Judge(c, Patience{Idle: now.Sub(t.progress), Limit: t.stall})
-	if v.AtWork {
+	if v.AtWork || v.Converged {
 		t.progress = now
+	}
+	if v.Held && v.Converged { // its trial has not begun
+		t.seen = now
 	}
 	if v.Failure != "" && t.failure == "" {
 		t.failure, t.failedAt = v.Failure, now
@@ -195,12 +199,13 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	}
 
 	switch {
-	case v.Proven:
+	case v.Proven && !(v.Held && (t.left || t.failure != "")):
 		return r.pass(), true
 	case t.left || t.failure == "" || now.Sub(t.failedAt) < headStart:
 		return change, false
 	}
-	change, fault := r.Fail(c, t.failure, t.seen.Sub(r.Time()) < stale)
+	isFresh := t.seen.Sub(r.Time()) < stale && now.Sub(t.failedAt) < stale // the way back may have been refused until now
+	change, fault := r.Fail(c, t.failure, isFresh)
 	return change, fault == nil // the histories were just read, so they have all revisions
 }
 

@@ -100,7 +100,7 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 // current returns the outcome of the newest revision, which may differ from the recorded one by now.
 func (r Revision) current(c *peer.Core, o Outcome) Outcome {
 	switch v := r.Judge(c, Patience{}); {
-	case v.Proven, v.Converged && o.State != Failed: // a pod that crashes looks healthy now and then
+	case v.Proven && !v.Held, v.Converged && o.State != Failed: // a pod that crashes looks healthy now and then
 		o.State, o.Failure = Works, ""
 	case o.State != "":
 	case v.Failure != "":

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/lifecycle"
@@ -86,14 +87,14 @@ func (w workload) describe(revisions []Revision) string {
 	return strings.Join(groups, "; ")
 }
 
-func (w workload) describePod(revisions []Revision, p lifecycle.ChildState) string {
+func (w workload) describePod(revisions []Revision, p podState) string {
 	number := w.lastWith(revisions, w.revisionOf(p))
 	switch {
-	case !w.mayRunItsSpec(p):
+	case !p.mayRunItsSpec():
 		return fmt.Sprintf("revision %d has not started", number)
-	case w.silent[p.Object.Key]:
+	case p.isSilent():
 		return fmt.Sprintf("revision %d, on a silent machine", number)
-	case p.Trouble.Code != "" || p.Progressing:
+	case p.Eval.Verdict != lifecycle.Converged || p.Eval.Goal != api.TargetReady:
 		return fmt.Sprintf("revision %d, not ready", number)
 	}
 	return fmt.Sprintf("revision %d", number)

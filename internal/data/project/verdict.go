@@ -28,6 +28,8 @@ type Verdict struct {
 	Failure string
 	// Converged means that all workloads run it, except those that people hold back. Proven means that some have, for long enough.
 	Converged, Proven bool
+	// Held means that people hold back some workload, which may be the one that fails.
+	Held bool
 	// AtWork means that the rollout makes progress.
 	AtWork bool
 }
@@ -48,6 +50,7 @@ func (r Revision) Judge(c *peer.Core, p Patience) Verdict {
 		case reason != "":
 			v.Converged, v.Failure = false, cmp.Or(v.Failure, failure(w, reason))
 		case w.isIdle():
+			v.Held = true
 		case w.Eval.Verdict == lifecycle.Converged:
 			steady, tried = latest(steady, w.steadySince()), true
 		default:

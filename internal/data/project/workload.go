@@ -22,18 +22,18 @@ type workload struct {
 	// part is its own change. It is zero if the revision changes only its configs or secrets.
 	part Part
 	// pods has no deleted ones. A single pod has itself.
-	pods []lifecycle.ChildState
-	// silent has the pods whose machines don't answer, so that their recorded state may be old. withImages has those whose machines
-	// have the images of their specs.
-	silent, withImages map[api.Key]bool
+	pods []podState
+	// since is the clock reading of the revision's first part.
+	since uint64
 }
 
 // workloads returns those of a revision, without the jobs that it does not start.
 func (r Revision) workloads(c *peer.Core) (list []workload) {
-	own := map[api.Key]Part{}
+	own, since := map[api.Key]Part{}, r.stamp()
 	var keys []api.Key
 	for _, p := range r.Parts {
 		own[p.Key], keys = p, append(keys, rollback.Affected(c, p.Key)...)
+		since = min(since, p.Stamp)
 	}
 	slices.SortFunc(keys, api.Key.Compare)
 
@@ -42,30 +42,24 @@ func (r Revision) workloads(c *peer.Core) (list []workload) {
 		if !exists || seen.Object.Deleted || !isWritten(seen.Folded) {
 			continue
 		}
-		if w := newWorkload(c, seen, own[key]); !w.isJob() || w.isStarted() {
+		w := workload{Seen: seen, part: own[key], pods: podsOf(c, seen), since: since}
+		if !w.isJob() || w.isStarted() {
 			list = append(list, w)
 		}
 	}
 	return list
 }
 
-func newWorkload(c *peer.Core, seen engine.Seen, part Part) workload {
-	w := workload{Seen: seen, part: part, silent: map[api.Key]bool{}, withImages: map[api.Key]bool{}}
-	if seen.Kind.Table.HasContainers {
-		only := lifecycle.ChildState{Object: seen.Object, Trouble: seen.Eval.Trouble()}
-		only.Progressing = seen.Eval.Verdict == lifecycle.Progressing
-		w.pods = append(w.pods, only)
-	} else {
-		w.pods = c.Cluster(nil).Children(seen.Object, seen.Kind.Table.Parent)
-		w.pods = slices.DeleteFunc(w.pods, func(p lifecycle.ChildState) bool { return p.Object.Deleted })
+func podsOf(c *peer.Core, of engine.Seen) (pods []podState) {
+	if of.Kind.Table.HasContainers {
+		return []podState{{of}}
 	}
-
-	for _, p := range w.pods {
-		of, _ := c.See(p.Object.Key)
-		image, _ := of.Eval.Step(pod.LoopImage)
-		w.silent[p.Object.Key], w.withImages[p.Object.Key] = of.Eval.Silent != "", image.State == lifecycle.StateDone
+	for _, child := range c.Cluster(nil).Children(of.Object, of.Kind.Table.Parent) {
+		if seen, exists := c.See(child.Object.Key); exists && !seen.Object.Deleted {
+			pods = append(pods, podState{seen})
+		}
 	}
-	return w
+	return pods
 }
 
 func (w workload) isJob() bool { return w.Kind.Table.RunsToEnd }
@@ -103,44 +97,26 @@ func (w workload) finalFailure() string {
 	return ""
 }
 
-// trouble returns the failed step of a pod with the most failures, or else that of the workload. It is zero if none has failed.
+// trouble returns the failed step with the most failures among the pods that have the revision, or else that of the workload. It is zero
+// if none has failed. A pod of a job that has ended does not count, since the job's own state says if that matters.
 func (w workload) trouble() lifecycle.StepState {
 	worst := w.Eval.Trouble()
-	if w.Eval.Verdict == lifecycle.Converged {
-		return worst
-	}
 	for _, p := range w.pods {
-		if p.Trouble.Code != "" && p.Trouble.Result.Failures >= worst.Result.Failures && !w.isEarlierRun(p) {
-			worst = p.Trouble
+		counts := p.isChangedSince(w.since) && !(w.isJob() && p.hasEnded())
+		if s := p.Eval.Trouble(); counts && s.Code != "" && !s.Dirty && s.Result.Failures >= worst.Result.Failures {
+			worst = s
 		}
 	}
 	return worst
 }
 
-// isEarlierRun reports whether a pod of a job has ended. The job's own state says if that matters.
-func (w workload) isEarlierRun(p lifecycle.ChildState) bool {
-	status := p.Object.Status()
-	return w.isJob() && status.Has("status.running") && !status.Bool("status.running")
-}
-
-// isAtWork reports whether a workload is on its way, with a pod that has not failed yet.
 func (w workload) isAtWork() bool {
-	return w.isRunningJob() || slices.ContainsFunc(w.pods, func(p lifecycle.ChildState) bool {
-		for _, r := range p.Object.Results { // the order has no effect
-			if r.Failures > 0 {
-				return false
-			}
-		}
-		return p.Progressing
-	})
+	return w.isRunningJob() || slices.ContainsFunc(w.pods, podState.isAtWork)
 }
 
 // isRunningJob reports whether a job has a run that is not over, and that nothing is known to hold up.
 func (w workload) isRunningJob() bool {
-	isStuck := func(p lifecycle.ChildState) bool {
-		return p.Trouble.Code != "" && len(p.Object.Results["container"].Outputs) == 0 && !w.silent[p.Object.Key]
-	}
-	return w.isJob() && w.Eval.Verdict != lifecycle.Converged && w.finalFailure() == "" && !slices.ContainsFunc(w.pods, isStuck)
+	return w.isJob() && w.Eval.Verdict != lifecycle.Converged && w.finalFailure() == "" && !slices.ContainsFunc(w.pods, podState.isStuck)
 }
 
 // steadySince returns when a container last started, or when the rollout was complete, whichever is later.
@@ -171,16 +147,11 @@ func (w workload) hasNewImage() bool {
 }
 
 // revisionOf returns the workload's revision that a pod's spec comes from.
-func (w workload) revisionOf(p lifecycle.ChildState) uint64 {
+func (w workload) revisionOf(p podState) uint64 {
 	if w.Kind.Table.HasContainers {
 		return w.Folded.Number()
 	}
 	return uint64(p.Object.Fields.Int("spec.parent.revision"))
-}
-
-// mayRunItsSpec reports false only if a pod is known to lack the images of its spec.
-func (w workload) mayRunItsSpec(p lifecycle.ChildState) bool {
-	return w.silent[p.Object.Key] || w.withImages[p.Object.Key]
 }
 
 // mayHaveRun reports false only if it is certain that no pod has run the revision's spec. Pods that have stopped, or that have gone
@@ -197,9 +168,10 @@ func (w workload) mayHaveRun() bool {
 	if len(w.pods) == 0 || w.Eval.Goal != api.TargetReady {
 		return wasSwitched || w.Object.Fields.String("lifecycle.target") != api.TargetStopped
 	}
-	return slices.ContainsFunc(w.pods, func(p lifecycle.ChildState) bool {
-		return w.revisionOf(p) >= min(w.part.Number, w.Object.Revisions.Newest) && w.mayRunItsSpec(p)
-	})
+
+	status := w.Object.Status()
+	wasComplete := status.Has("status.trial.complete") && uint64(status.Int("status.newest")) == w.Object.Revisions.Newest
+	return wasComplete || slices.ContainsFunc(w.pods, func(p podState) bool { return p.isChangedSince(w.since) && p.mayRunItsSpec() })
 }
 
 // laterChange returns the last change since a revision that reaches the pods: of their spec, or of their configs and secrets. It is
