@@ -36,7 +36,7 @@ func followLog(ctx context.Context, dir string, o LogOptions, each func(LogLine)
 		if gone {
 			return nil
 		}
-		err = at.advance(dir, waited, o.Since, matching(ctx, o.Grep, each))
+		err = at.advance(dir, waited, o.Since, matching(ctx, o, each))
 	}
 	if err == nil {
 		err = ctx.Err()

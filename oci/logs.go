@@ -30,6 +30,8 @@ type LogOptions struct {
 	Tail int
 	// Since selects only lines at or after this time.
 	Since time.Time
+	// Until selects only lines before this time, unless it is zero. Tail counts these.
+	Until time.Time
 	// Grep selects only the lines that it matches, with or without their escape sequences and a final \r. Tail counts these.
 	Grep *regexp.Regexp
 }
@@ -99,7 +101,7 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 			return nil
 		}
 	}
-	take = matching(ctx, o.Grep, take)
+	take = matching(ctx, o, take)
 	follows := o.Follow && !o.Previous
 	at := cursor{joiner: &lineJoiner{}}
 	for _, s := range list {
@@ -129,10 +131,11 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 	return at, nil
 }
 
-// matching passes on the lines that a pattern matches, or all without one.
-func matching(ctx context.Context, pattern *regexp.Regexp, each func(LogLine) error) func(LogLine) error {
+// matching passes on the lines that Until and Grep select.
+func matching(ctx context.Context, o LogOptions, each func(LogLine) error) func(LogLine) error {
 	return func(l LogLine) error {
-		if pattern != nil && !printable.Matches(pattern, l.Text) {
+		isLate := !o.Until.IsZero() && !l.At.Before(o.Until)
+		if isLate || (o.Grep != nil && !printable.Matches(o.Grep, l.Text)) {
 			return ctx.Err()
 		}
 		return each(l)

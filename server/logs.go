@@ -14,6 +14,7 @@ import (
 // Logs sends a container's output, the merged output of several pods, or a site's access log.
 func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
 	out.ResponseHeader().Set(apiv1.LogsHeader, "1")
+	out.ResponseHeader().Set(apiv1.LogsUntilHeader, "1")
 	q, err := logs.Parse(req)
 	switch {
 	case err != nil:

@@ -4905,6 +4905,7 @@ type LogsRequest struct {
 	Labels        map[string]string `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with all: only the pods that have these labels
 	Grep          string            `protobuf:"bytes,9,opt,name=grep,proto3" json:"grep,omitempty"`                                                                               // only the lines that match this regular expression (RE2); tail counts the matches
 	TailEach      bool              `protobuf:"varint,10,opt,name=tail_each,json=tailEach,proto3" json:"tail_each,omitempty"`                                                     // with all: tail counts the lines of each container, not of the whole stream
+	UntilMs       int64             `protobuf:"varint,11,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`                                                        // only the lines before this time, and tail counts these; 0: no end. Not with follow. See LogsUntilHeader
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5007,6 +5008,13 @@ func (x *LogsRequest) GetTailEach() bool {
 		return x.TailEach
 	}
 	return false
+}
+
+func (x *LogsRequest) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
 }
 
 type LogLine struct {
@@ -11371,7 +11379,7 @@ const file_starling_proto_rawDesc = "" +
 	"\baffected\x18\x03 \x01(\rR\baffected\x12\x1a\n" +
 	"\bintended\x18\x04 \x01(\bR\bintended\x12.\n" +
 	"\aeffects\x18\x05 \x03(\v2\x14.starling.v1.ProblemR\aeffects\x12\x1a\n" +
-	"\bsilenced\x18\x06 \x01(\bR\bsilenced\"\xee\x02\n" +
+	"\bsilenced\x18\x06 \x01(\bR\bsilenced\"\x89\x03\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
@@ -11383,7 +11391,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x06labels\x18\b \x03(\v2$.starling.v1.LogsRequest.LabelsEntryR\x06labels\x12\x12\n" +
 	"\x04grep\x18\t \x01(\tR\x04grep\x12\x1b\n" +
 	"\ttail_each\x18\n" +
-	" \x01(\bR\btailEach\x1a9\n" +
+	" \x01(\bR\btailEach\x12\x19\n" +
+	"\buntil_ms\x18\v \x01(\x03R\auntilMs\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\x01\n" +

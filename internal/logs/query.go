@@ -68,6 +68,7 @@ type Query struct {
 	// TailEach applies Tail to each log, not to the whole stream.
 	TailEach bool
 	Since    time.Time
+	Until    time.Time      // selects the lines before it, unless it is zero
 	Grep     *regexp.Regexp // nil selects all lines
 }
 
@@ -82,8 +83,15 @@ func Parse(req *apiv1.LogsRequest) (Query, error) {
 	if req.GetSinceMs() > 0 {
 		q.Since = time.UnixMilli(req.GetSinceMs())
 	}
+	if req.GetUntilMs() != 0 {
+		q.Until = time.UnixMilli(req.GetUntilMs())
+	}
 
 	switch {
+	case !q.Until.IsZero() && q.Follow:
+		return q, api.Errorf(api.Invalid, "--until ends the output, and --follow waits for more; leave out one of them")
+	case !q.Until.IsZero() && !q.Since.Before(q.Until):
+		return q, api.Errorf(api.Invalid, "the time range is empty; choose an end that is after its start")
 	case len(q.Labels) > 0 && !req.GetAll():
 		return q, api.Errorf(api.Invalid, "labels select several pods; set all, too")
 	case req.GetAll() && (q.Key.Namespace == "" || (q.Key.Kind == "") != (q.Key.Name == "")):
@@ -140,5 +148,6 @@ func (q Query) Selects(p Pod) bool {
 
 // Matches reports whether the query selects a line, apart from its tail.
 func (q Query) Matches(at time.Time, text string) bool {
-	return !at.Before(q.Since) && (q.Grep == nil || printable.Matches(q.Grep, text))
+	inRange := !at.Before(q.Since) && (q.Until.IsZero() || at.Before(q.Until))
+	return inRange && (q.Grep == nil || printable.Matches(q.Grep, text))
 }

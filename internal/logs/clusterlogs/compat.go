@@ -22,14 +22,14 @@ func hasOldLogs(c *peer.Core, machine string) bool {
 
 // checkRelease fails if the machine that answers has ignored fields of a request.
 func checkRelease(req *apiv1.LogsRequest, in *connect.ServerStreamForClient[apiv1.LogLine]) error {
-	isPlain := !req.GetAll() && req.GetGrep() == ""
-	if isPlain || !rpc.LacksFields(in, apiv1.LogsHeader) {
-		return nil
+	err := logs.CheckUntil(req, in)
+	if (req.GetAll() || req.GetGrep() != "") && rpc.LacksFields(in, apiv1.LogsHeader) {
+		err = logs.ErrOldRelease
 	}
-	if req.GetAll() {
-		return logs.ErrOldRelease
+	if err == nil || req.GetAll() {
+		return err
 	}
-	return api.Errorf(api.Invalid, "the machine of %s: %w", wire.KeyOf(req.GetKey()), logs.ErrOldRelease)
+	return api.Errorf(api.Invalid, "the machine of %s: %w", wire.KeyOf(req.GetKey()), err)
 }
 
 // nameOlder adds the machines with selected pods and an older release to the header of an answer.

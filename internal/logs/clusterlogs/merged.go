@@ -163,7 +163,7 @@ func (s Merged) readLogsOf(ctx context.Context, m peer.MemberInfo, q logs.Query,
 	}
 
 	err := Pass(ctx, s.Client(m.ID, m.Name), requestOf(q), each)
-	if err == nil || errors.Is(err, logs.ErrOldRelease) {
+	if err == nil || logs.IsOldRelease(err) {
 		return err
 	}
 	return fmt.Errorf("%.500s", printable.Line(rpc.Message(err)))

@@ -36,6 +36,9 @@ func requestOf(q logs.Query) *apiv1.LogsRequest {
 		All: true, Key: wire.KeyTo(q.Key), Labels: q.Labels, Container: q.Container, Follow: q.Follow, Previous: q.Previous, Tail: int32(q.Tail),
 		SinceMs: max(0, q.Since.UnixMilli()), TailEach: q.TailEach,
 	}
+	if !q.Until.IsZero() {
+		req.UntilMs = q.Until.UnixMilli()
+	}
 	if q.Grep != nil {
 		req.Grep = q.Grep.String()
 	}

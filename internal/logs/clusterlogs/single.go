@@ -40,7 +40,7 @@ func (s Single) Send(ctx context.Context, p sources.Place, req *apiv1.LogsReques
 		return s.passOneLog(ctx, p, req, send)
 	}
 
-	o := oci.LogOptions{Follow: req.GetFollow(), Previous: q.Previous, Tail: q.Tail, Since: q.Since, Grep: q.Grep}
+	o := oci.LogOptions{Follow: req.GetFollow(), Previous: q.Previous, Tail: q.Tail, Since: q.Since, Until: q.Until, Grep: q.Grep}
 	err := s.Runtime.Logs(ctx, p.PodID, p.Container, o, func(l oci.LogLine) error {
 		return send(&apiv1.LogLine{TimeNs: l.At.UnixNano(), Stream: l.Stream, Line: []byte(l.Text)})
 	})

@@ -54,7 +54,7 @@ func want(t *testing.T, got []string, lines ...string) {
 	}
 }
 
-func TestTailSinceAndGrepApplyToTheWholeStream(t *testing.T) {
+func TestTailTimeRangeAndGrepApplyToTheWholeStream(t *testing.T) {
 	machines := []*logtest.Machine{logtest.New(t, 1<<30), logtest.New(t, 1<<30)}
 	var all []string
 	for n := range 900 {
@@ -70,6 +70,9 @@ func TestTailSinceAndGrepApplyToTheWholeStream(t *testing.T) {
 		expected := slices.Clone(all)
 		if from := rapid.IntRange(0, 900).Draw(rt, "since"); from > 0 {
 			q.Since, expected = second(from), expected[from:]
+		}
+		if cut := rapid.IntRange(0, len(expected)).Draw(rt, "lines after until"); cut > 0 {
+			q.Until, expected = second(len(all)-cut), expected[:len(expected)-cut]
 		}
 		if pattern := rapid.SampledFrom([]string{"", "7 ", "line 1", "none"}).Draw(rt, "grep"); pattern != "" {
 			q.Grep = regexp.MustCompile(pattern)

@@ -60,6 +60,10 @@ func (g Cluster) SendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep
 	}
 
 	reader := measure.AccessReader{Since: time.UnixMilli(req.GetSinceMs()), Tail: int(req.GetTail()), Grep: grep}
+	if req.GetUntilMs() != 0 {
+		reader.Until = time.UnixMilli(req.GetUntilMs())
+	}
+
 	for {
 		result, err := g.Gather(ctx, &apiv1.MeasureRequest{AccessLogOf: req.GetKey(), Cursors: reader.Cursors()})
 		if ctx.Err() != nil && req.GetFollow() {

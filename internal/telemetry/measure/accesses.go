@@ -22,8 +22,9 @@ const maxLine = 4 << 10
 
 // AccessReader merges the access logs of all machines, over a series of requests.
 type AccessReader struct {
-	// Since, Grep and Tail select lines. Tail applies to the first result, and 0 selects all.
+	// Since, Until, Grep and Tail select lines. Tail applies to the first result, and 0 selects all.
 	Since time.Time
+	Until time.Time      // may be zero
 	Grep  *regexp.Regexp // may be nil
 	Tail  int
 
@@ -54,7 +55,7 @@ func (a *AccessReader) Take(r Result, now time.Time) []*apiv1.LogLine {
 		a.cursors[machine] = r.Answers[machine].GetCursor()
 	}
 	fresh = slices.DeleteFunc(fresh, func(l *apiv1.LogLine) bool {
-		return time.Unix(0, l.GetTimeNs()).Before(a.Since) || (a.Grep != nil && !a.Grep.Match(l.GetLine()))
+		return time.Unix(0, l.GetTimeNs()).Before(a.Since) || a.isLate(l) || (a.Grep != nil && !a.Grep.Match(l.GetLine()))
 	})
 
 	all := slices.Concat(a.held, fresh)
@@ -71,8 +72,13 @@ func (a *AccessReader) Take(r Result, now time.Time) []*apiv1.LogLine {
 	}
 	a.held = all[due:]
 
-	maps.DeleteFunc(skipped, func(_ string, l *apiv1.LogLine) bool { return !slices.Contains(all, l) }) // the gap was not asked for
+	// A gap counts if it may hide selected lines. One that ends after Until may hide them all.
+	maps.DeleteFunc(skipped, func(_ string, l *apiv1.LogLine) bool { return !slices.Contains(all, l) && !a.isLate(l) })
 	return append(a.notices(r, skipped, now), all[:due]...)
+}
+
+func (a *AccessReader) isLate(l *apiv1.LogLine) bool {
+	return !a.Until.IsZero() && !time.Unix(0, l.GetTimeNs()).Before(a.Until)
 }
 
 // notices reports the machines with gaps, and those that have stopped or begun to answer.

@@ -83,6 +83,24 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
+func TestAccessLogsEndAtATime(t *testing.T) {
+	kept := &apiv1.Measurements{Skipped: 7}
+	for s := int64(3); s <= 6; s++ {
+		kept.Accesses = append(kept.Accesses, &apiv1.LogLine{TimeNs: s * 1e9, Line: fmt.Append(nil, s)})
+	}
+
+	for until, want := range map[int64]string{6: "4 5", 2: "7 requests of m1 are skipped"} {
+		reader := AccessReader{Tail: 2, Until: time.Unix(until, 0)}
+		var got []string
+		for _, l := range reader.Take(Result{Answers: map[string]*apiv1.Measurements{"m1": kept}}, time.Unix(100, 0)) {
+			got = append(got, string(l.GetLine()))
+		}
+		if text, _, _ := strings.Cut(strings.Join(got, " "), ":"); text != want {
+			t.Errorf("until second %d: got %q, want %q", until, got, want)
+		}
+	}
+}
+
 func TestAccessLogsAreMergedByTime(t *testing.T) {
 	at := func(skipped int64, seconds ...int64) *apiv1.Measurements {
 		m := &apiv1.Measurements{Skipped: skipped}
