@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,6 +34,24 @@ func podsIn(output string) (pods []string) {
 	return slices.Compact(pods)
 }
 
+// checkLogsEndAtATime asks each machine for the last line of a pod up to the time of its third, alone and in a merged stream.
+func (c *cluster) checkLogsEndAtATime(t *testing.T, pod string) {
+	t.Helper()
+	third := c.must(t, 1, "logs", "pod/talk/"+pod, "--grep", "line 3$", "-o", "json")
+	var line struct{ Time string }
+	check(t, json.Unmarshal([]byte(third), &line))
+
+	for n := 1; n <= machines; n++ {
+		for _, all := range []string{"--all=false", "--all"} {
+			if got := c.must(t, n, "logs", "pod/talk/"+pod, all, "--until", line.Time, "--tail", "1", "-o", "json"); got != third {
+				t.Errorf("with %s at m%d, the last line is %s, want %s", all, n, got, third)
+			}
+		}
+	}
+	refuses(t, c.ask(t, 1, "", "logs", "talk", "--until", "1h", "-f"), "leave out one")
+	refuses(t, c.ask(t, 1, "", "logs", "talk", "--until", "2h", "--since", "1h"), "range is empty")
+}
+
 func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
 	c := need(t)
 	c.remove(t, "deployment/talk/each", "deployment/talk/late")
@@ -56,6 +75,7 @@ func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
 			t.Errorf("the search of one pod at m%d finds %q", n, got)
 		}
 	}
+	c.checkLogsEndAtATime(t, one)
 	refuses(t, c.ask(t, 1, "", "logs", "talk/each", "--all", "--grep", "("), "--grep", "missing closing )")
 	refuses(t, c.ask(t, 1, "", "logs", "talk/each", "--all", "-c", "other"), `no container "other"; they have app`)
 	refuses(t, c.ask(t, 1, "", "logs", "namespace/talk", "-l", "says=nothing"), "has these labels")

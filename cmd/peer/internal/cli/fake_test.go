@@ -119,6 +119,7 @@ func (f *fake) Watch(ctx context.Context, r *apiv1.WatchRequest, s *connect.Serv
 func (f *fake) Logs(_ context.Context, r *apiv1.LogsRequest, s *connect.ServerStream[apiv1.LogLine]) error {
 	if !f.oldLogs {
 		s.ResponseHeader().Set(apiv1.LogsHeader, "1")
+		s.ResponseHeader().Set(apiv1.LogsUntilHeader, "1")
 	}
 	return f.logs(r, s)
 }

@@ -65,7 +65,41 @@ func TestAnOlderPeerDoesNotSeemToMergeOrSearch(t *testing.T) {
 	having(f, "deployment/web", "").run(t, "logs", "namespace/shop").wantErr(t, exit.Error, "older release")
 	f.run(t, "logs", "pod/web", "--all", "--grep", "x").wantErr(t, exit.Error, "older release")
 	f.run(t, "logs", "pod/web", "--grep", "x").wantErr(t, exit.Error, "older release")
+	f.run(t, "logs", "pod/web", "--until", "1h").wantErr(t, exit.Error, "older release can't end logs")
+	f.run(t, "logs", "deployment/web", "--all", "--until", "1h").wantErr(t, exit.Error, "older release")
 	f.run(t, "logs", "pod/web").wantOut(t, "hello\n")
+}
+
+func TestUntilIncludesTheTimeThatItNames(t *testing.T) {
+	var got *apiv1.LogsRequest
+	f := &fake{logs: func(r *apiv1.LogsRequest, _ *lineStream) error {
+		got = r
+		return nil
+	}}
+	for text, length := range map[string]int64{"2030-01-02": 86400e3, "2030-01-02 15:04": 60e3, "2030-01-02T15:04:05.678Z": 1} {
+		f.run(t, "logs", "pod/web", "--since", text, "--until", text).wantOut(t, "")
+		if ms := got.GetUntilMs() - got.GetSinceMs(); ms != length {
+			t.Errorf("%s lasts %d ms, want %d", text, ms, length)
+		}
+	}
+	f.run(t, "logs", "pod/web", "--until", "noon").wantErr(t, exit.Error, "--until: ")
+}
+
+func TestLogsAsJSON(t *testing.T) {
+	f := &fake{logs: func(_ *apiv1.LogsRequest, s *lineStream) error {
+		return errors.Join(
+			s.Send(&apiv1.LogLine{Stream: "notice", Line: []byte("waiting for m2")}),
+			s.Send(&apiv1.LogLine{TimeNs: 1e9, Stream: "stdout", Pod: "web-0", Container: "app", Machine: "m1", Line: []byte("<a>\x1b\n")}),
+			s.Send(&apiv1.LogLine{TimeNs: 1e9 + 1, Stream: "stderr", Pod: "web-1", Container: "app", Machine: "m2", Line: []byte("\xff")}))
+	}}
+	want := `{"time":"1970-01-01T00:00:01.000000000Z","stream":"stdout","pod":"web-0","container":"app","machine":"m1","line":"<a>\u001b"}
+{"time":"1970-01-01T00:00:01.000000001Z","stream":"stderr","pod":"web-1","container":"app","machine":"m2",` +
+		`"line":"\ufffd","lineBase64":"/w=="}` + "\n"
+	o := having(f, "deployment/web", "").run(t, "logs", "namespace/shop", "-o", "json", "-t")
+	if got := strings.ReplaceAll(o.out, "\ufffd", `\ufffd`); got != want || o.errs != "waiting for m2\n" {
+		t.Errorf("got %+v, want the output %s", o, want)
+	}
+	f.run(t, "logs", "namespace/shop", "-o", "yaml").wantErr(t, exit.Error, "json")
 }
 
 func TestLogsOfAPodThatHasEnded(t *testing.T) {

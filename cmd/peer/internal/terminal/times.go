@@ -58,18 +58,31 @@ func (c Clock) RevisionOrTime(text string) (string, error) {
 
 // Since parses --since: a time, or a duration before now. It returns milliseconds since 1970, and 0 for "".
 func (c Clock) Since(text string) (int64, error) {
+	since, _, err := c.bounds("--since", text)
+	return since, err
+}
+
+// Until parses --until like [Clock.Since]. It returns the first millisecond after the day, minute, second or instant.
+func (c Clock) Until(text string) (int64, error) {
+	_, until, err := c.bounds("--until", text)
+	return until, err
+}
+
+// bounds returns the first millisecond of a flag's time, and the first one after it.
+func (c Clock) bounds(flag, text string) (start, end int64, err error) {
 	if text == "" {
-		return 0, nil
+		return 0, 0, nil
 	}
-	if first, _, ok := c.period(text); ok {
-		return first.UnixMilli(), nil
+	if first, last, ok := c.period(text); ok {
+		return first.UnixMilli(), last.UnixMilli() + 1, nil
 	}
 
 	d, err := ParseDuration(text)
 	if err != nil {
-		return 0, fmt.Errorf("--since: %w; or write a time as in 2006-01-02 or 2006-01-02T15:04:05Z", err)
+		return 0, 0, fmt.Errorf("%s: %w; or write a time as in 2006-01-02 or 2006-01-02T15:04:05Z", flag, err)
 	}
-	return c.Now().Add(-d).UnixMilli(), nil
+	start = c.Now().Add(-d).UnixMilli()
+	return start, start + 1, nil
 }
 
 // ParseDuration reads a duration as in specs, or whole days, as in 90d.

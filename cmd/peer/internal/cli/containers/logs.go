@@ -13,6 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/telemetry/measure"
@@ -28,6 +29,13 @@ stream.
 For a site, print the last requests of all machines. Each line has the machine, the visitor, the request without its
 query, the status, the size and the duration.
 
+--since and --until select a time range, and --tail counts the last lines in it. Without a zone, --until includes the
+whole day, minute or second that it names. It does not go with -f, and fails for a machine with an older release.
+
+With -o json, each line is an object with the keys time (RFC 3339, in UTC), stream (stdout, stderr or access), pod,
+container, machine and line. A site's pod and container are empty. Bytes that are not UTF-8 become U+FFFD, and such
+a line also has lineBase64, with the exact bytes.
+
 An unreachable machine is named on standard error. The exit code is 1 if a pod that has run can't be read; with -f,
 its lines follow when its machine is back. POD@MACHINE marks a line that a member reports for a pod that is not on it
 now.
@@ -38,12 +46,12 @@ Lines of up to 16 MiB stay whole, or 1 MiB in a stream. A machine keeps at most 
 // LogsCommand returns `peer logs`.
 func LogsCommand(c *command.Parts) *cobra.Command {
 	r := &logReader{c: c, req: &apiv1.LogsRequest{}}
-	var since string
+	var since, until string
 	var labels []string
 	cmd := &cobra.Command{
 		Use: "logs OBJ|PROJECT", Short: "Print the output of containers, or the requests of a site", Long: logsHelp,
 		Example: "  peer logs web -f --tail 20\n  peer logs web --previous\n  peer logs web --all --since 1h --grep 'error|panic'\n" +
-			"  peer logs shop -f\n  peer logs -l tier=backend\n  peer logs site/shop -f",
+			"  peer logs shop -f\n  peer logs -l tier=backend\n  peer logs site/shop -f\n  peer logs shop --since 2h --until 1h -o json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(labels) > 0 || c.Keys.Namespace() != "" {
 				return command.ObjectArgs(0, 1)(cmd, args)
@@ -53,6 +61,12 @@ func LogsCommand(c *command.Parts) *cobra.Command {
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if r.req.SinceMs, err = c.Clock.Since(since); err != nil {
+				return err
+			}
+			if r.req.UntilMs, err = c.Clock.Until(until); err != nil {
+				return err
+			}
+			if err := terminal.OneOf("-o", r.output, "", "json"); err != nil {
 				return err
 			}
 			if r.req.Labels, err = command.ParseLabels(labels); err != nil {
@@ -70,6 +84,8 @@ func LogsCommand(c *command.Parts) *cobra.Command {
 	f.BoolVarP(&r.req.Previous, "previous", "p", false, "print the output from before the last restart")
 	f.Int32Var(&r.req.Tail, "tail", 0, "only the last `N` lines (default: all); with 0 and -f, only new lines")
 	f.StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
+	f.StringVar(&until, "until", "", "only up to `TIME` ago, as in 10m, or up to a time as in 2006-01-02T15:04:05Z")
+	f.StringVarP(&r.output, "output", "o", "", "json: one object per line")
 	f.StringVar(&r.req.Grep, "grep", "", "only the lines that match this regular expression; a `PATTERN` that begins with (?i) ignores case")
 	f.BoolVarP(&r.stamps, "timestamps", "t", false, "print the time before each line")
 	f.BoolVar(&r.req.All, "all", false, "print the output of all pods, also of ended ones, each line after its pod's name")
@@ -85,6 +101,7 @@ type logReader struct {
 	c      *command.Parts
 	req    *apiv1.LogsRequest // its tail is that of the flag
 	stamps bool
+	output string // json, or empty for text
 	// podByPod says that the request has nothing that older releases lack, so that their pods can be read one by one.
 	podByPod bool
 	older    []string // the values of [logs.OlderHeader], if it made the reader go pod by pod
@@ -108,6 +125,10 @@ func (r *logReader) printOne(ctx context.Context) error {
 func (r *logReader) readOne(ctx context.Context, key *apiv1.Key, each func(*apiv1.LogLine)) error {
 	req := proto.CloneOf(r.req)
 	req.Key, req.All = key, false
+	if r.output != "" {
+		each = r.withSource(ctx, key, each)
+	}
+
 	if req.GetTail() != 0 {
 		req.Tail = max(req.GetTail(), 0)
 		return r.receive(ctx, req, r.withNotices(each))
@@ -181,6 +202,9 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 		r.older = older
 		return errOldLogs
 	}
+	if err := logs.CheckUntil(req, lines); err != nil {
+		return err
+	}
 
 	for ; more; more = lines.Receive() {
 		each(lines.Msg())
@@ -188,8 +212,13 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 	return lines.Err()
 }
 
-// print prints a line of a container or a site.
+// print prints a line of a container or a site. Only text has the prefix.
 func (r *logReader) print(prefix string, l *apiv1.LogLine) {
+	if r.output != "" {
+		r.printJSON(l)
+		return
+	}
+
 	if r.stamps {
 		prefix += time.Unix(0, l.GetTimeNs()).UTC().Format("2006-01-02T15:04:05.000Z") + " "
 	}

@@ -43,7 +43,7 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	case selector.Is(client.KeyOf(r.req.GetKey())):
 		return r.printNamespace(ctx, r.req.GetKey().GetName())
 	case merged:
-		r.podByPod = len(r.req.GetLabels()) == 0 && r.req.GetGrep() == "" && r.req.GetContainer() != "*"
+		r.podByPod = len(r.req.GetLabels()) == 0 && r.req.GetGrep() == "" && r.req.GetContainer() != "*" && r.req.GetUntilMs() == 0
 		r.chooseContainer(ctx)
 		err = r.printMerged(ctx, true)
 		if r.podByPod && errors.Is(err, errOldLogs) {
@@ -122,7 +122,8 @@ func (r *logReader) chooseContainer(ctx context.Context) {
 // For a deleted one, a machine that does not answer counts too.
 func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 	probe := proto.CloneOf(r.req)
-	probe.All, probe.Follow, probe.Tail, probe.Grep, probe.SinceMs, probe.Previous = true, false, 1, "", 0, false
+	probe.All, probe.Follow, probe.Tail, probe.Grep, probe.Previous = true, false, 1, "", false
+	probe.SinceMs, probe.UntilMs = 0, 0
 
 	o := r.object(ctx)
 	if !r.req.GetAll() && probe.GetContainer() == "" && needsContainer(o) {
