@@ -73,6 +73,7 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	calls.Handle("POST /api/status", call(peer.Status))
 	calls.Handle("POST /api/why", call(peer.Why))
 	calls.Handle("POST /api/history", call(peer.History))
+	calls.Handle("POST /api/can", call(peer.Can))
 	calls.Handle("POST /api/get", call(peer.Get))
 	calls.Handle("POST /api/volumes", call(peer.Volumes))
 	calls.Handle("POST /api/backups", call(peer.Backups))
@@ -81,8 +82,8 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	calls.Handle("POST /api/spec", call(edit.spec))
 	calls.Handle("POST /api/plan", call(edit.plan))
 	calls.Handle("POST /api/apply", call(edit.apply))
-	calls.Handle("GET /api/overview", stream(peer.Overview))
-	calls.Handle("GET /api/logs", stream(peer.Logs))
+	calls.Handle("GET /api/overview", stream(peer.Overview, nil))
+	calls.Handle("GET /api/logs", stream(peer.Logs, checkUntil))
 	calls.Handle("GET /api/exec", socket(terminal(peer)))
 	calls.Handle("GET /api/run", socket(runCommand(ctx, s.cfg.Program)))
 

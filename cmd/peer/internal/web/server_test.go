@@ -11,8 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"connectrpc.com/connect"
 	"github.com/coder/websocket"
 
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/client"
 )
 
@@ -84,11 +87,11 @@ func TestEachFileHasATypeAndEachLibraryALicence(t *testing.T) {
 	}
 }
 
-// run sends a request for a command, and returns all messages.
-func run(t *testing.T, s *Server, token, request string) (messages string, err error) {
+// exchange sends a request to a stream, and returns all messages.
+func exchange(t *testing.T, s *Server, stream, token, request string) (messages string, err error) {
 	server := httptest.NewServer(s.handler(t.Context()))
 	defer server.Close()
-	conn, _, err := websocket.Dial(t.Context(), server.URL+"/api/run", &websocket.DialOptions{
+	conn, _, err := websocket.Dial(t.Context(), server.URL+"/api/"+stream, &websocket.DialOptions{
 		Subprotocols: []string{socketName, tokenProtocol + token},
 	})
 	if err != nil {
@@ -106,7 +109,7 @@ func run(t *testing.T, s *Server, token, request string) (messages string, err e
 
 func TestButtonsRunOnlyTheirCommands(t *testing.T) {
 	s := newServer(t)
-	if _, err := run(t, s, "wrong", `{"args": ["restart", "web"]}`); err == nil {
+	if _, err := exchange(t, s, "run", "wrong", `{"args": ["restart", "web"]}`); err == nil {
 		t.Error("a stream was opened without the token")
 	}
 
@@ -120,8 +123,32 @@ func TestButtonsRunOnlyTheirCommands(t *testing.T) {
 		`"restart", "web", "--on=ssh://elsewhere"`: refused,
 		`"machine"`: refused,
 	} {
-		if got, err := run(t, s, s.token, `{"input": "!", "args": [`+args+`]}`); err != nil || !strings.Contains(got, want) {
+		if got, err := exchange(t, s, "run", s.token, `{"input": "!", "args": [`+args+`]}`); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: %s, %v", args, got, err)
+		}
+	}
+}
+
+// olderPeer ignores the end of a time range.
+type olderPeer struct {
+	apiv1connect.UnimplementedStarlingHandler
+}
+
+func (olderPeer) Logs(_ context.Context, _ *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
+	return out.Send(&apiv1.LogLine{Stream: "stdout"})
+}
+
+func TestAnOlderPeerDoesNotSeemToEndLogsAtATime(t *testing.T) {
+	_, handler := apiv1connect.NewStarlingHandler(olderPeer{})
+	peer := httptest.NewServer(handler)
+	defer peer.Close()
+	s := newServer(t)
+	s.cfg.Peer.StarlingClient = apiv1connect.NewStarlingClient(peer.Client(), peer.URL)
+
+	for request, refused := range map[string]bool{`{}`: false, `{"untilMs": 1}`: true} {
+		got, err := exchange(t, s, "logs", s.token, request)
+		if err != nil || strings.Contains(got, "older release") != refused || strings.Contains(got, "stdout") == refused {
+			t.Errorf("%s: got %s, %v; want a refusal instead of the line: %t", request, got, err, refused)
 		}
 	}
 }

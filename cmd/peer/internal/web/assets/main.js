@@ -10,6 +10,7 @@ import { Home } from "./pages/home.js";
 import { lists, List } from "./pages/lists.js";
 import { NewObjects } from "./pages/new.js";
 import { ObjectPage } from "./pages/object.js";
+import { ProjectPage } from "./pages/project.js";
 import { Commands } from "./parts/command.js";
 import { Empty, Failed, Waiting } from "./parts/notes.js";
 
@@ -22,6 +23,7 @@ function Page({ route }) {
   if (route.key) return html`<${ObjectPage} key=${JSON.stringify(route.key)} target=${route.key} tab=${route.tab} />`;
   if (route.page === "") return html`<${Home} />`;
   if (route.page === "new") return html`<${NewObjects} tab=${route.tab} />`;
+  if (route.page === "project" && route.tab) return html`<${ProjectPage} key=${route.tab} name=${route.tab} />`;
 
   const list = lists.find((l) => l.page === route.page);
   return list ? html`<${List} key=${list.page} list=${list} />` : html`<h1>There is no such page</h1>`;

@@ -67,3 +67,30 @@ test("a service that has left the file stays until it is pruned", async (t) => {
   await sees("Project shop");
   await page.getByRole("link", { name: "db", exact: true }).waitFor({ state: "detached" });
 });
+
+test("a project goes back to the revision before the pruning", async (t) => {
+  const page = await open(t);
+  const { dialog, click, sees } = personAt(page);
+  await click("link", "shop");
+  await sees("deployment/shop/db deleted", page.getByRole("article", { name: "Revision 2" }));
+  await auditLooks(page, "project");
+
+  await click("button", "Roll back to this", page.getByRole("article", { name: "Revision 1" }));
+  await sees("Restore deployment/shop/db", dialog);
+  await click("button", "Run", dialog);
+  await sees("Done", dialog);
+  await click("button", "Close", dialog);
+  await sees("roll back to revision 1", page.getByRole("article", { name: "Revision 3" }));
+
+  await click("link", "web");
+  await click("link", "Logs");
+  await sees("hello", page.getByRole("log"));
+  await page.getByLabel("To", { exact: true }).fill("2020-01-01T00:00");
+  await click("button", "Search");
+  await sees("No line matches.");
+  await page.getByLabel("To", { exact: true }).fill("2099-01-01T00:00");
+  await click("button", "Search");
+  await sees("hello", page.getByRole("log"));
+  await sees("End of the range.");
+  await auditLooks(page, "logs of a range");
+});

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { useBrowser } from "./browser.js";
+import { auditLooks, useBrowser } from "./browser.js";
 
 const open = useBrowser();
 const assets = fileURLToPath(new URL("../assets", import.meta.url));
@@ -30,6 +30,7 @@ async function show(t, object, { tab = "", problems = [], pods = [], urls = [], 
   let minutes = 0;
   const server = {
     partial,
+    answers,
     fails: () => false,
     send: async (stream, message) => (await sockets[stream]).send(JSON.stringify(message)),
     tick: () => server.send("overview", {
@@ -105,6 +106,25 @@ test("each machine's notice outlasts a flood of lines, until it is resolved", as
   assert.deepEqual(shown.map((text) => text.trim()), ["waiting for m1", "waiting for m3"]);
 });
 
+test("a time range includes its last minute, and says when it has more lines than the page", async (t) => {
+  const { page } = await show(t, item("Deployment"), { tab: "/logs" });
+  const requests = [];
+  await page.routeWebSocket("**/api/logs", (socket) => socket.onMessage((request) => {
+    requests.push(JSON.parse(request));
+    for (let n = 0; n < requests.at(-1).tail; n++) socket.send(JSON.stringify({ timeNs: "0", stream: "stdout", line: btoa("hello") }));
+    socket.send(JSON.stringify({ end: true }));
+  }));
+
+  await page.getByLabel("From", { exact: true }).fill("2030-01-02T14:00");
+  await page.getByLabel("To", { exact: true }).fill("2030-01-02T14:05");
+  await page.getByRole("button", { name: "Search" }).click();
+  await page.getByText("End of the range.").waitFor();
+  await page.getByText(/Only the last 2,?000 lines/).waitFor();
+
+  const { sinceMs, untilMs, follow } = requests.at(-1);
+  assert.deepEqual([sinceMs, untilMs, follow], [Date.parse("2030-01-02T14:00"), Date.parse("2030-01-02T14:06"), false]);
+});
+
 test("a line has its date, no escape sequences, and all its text on request", async (t) => {
   const { page, server } = await show(t, item("Deployment"), { tab: "/logs" });
   const timeNs = `${Date.UTC(2030, 2, 14, 12)}000000`;
@@ -157,3 +177,61 @@ for (const [kind, address, text] of [
     await page.getByText(text).waitFor();
   });
 }
+
+const change = (kind, name, rev, old, value) => ({
+  key: { kind, namespace: "default", name }, rev, change: name + rev, deletes: false, snapshots: [],
+  diff: [{ path: "spec.containers.app.image", old, new: value }],
+});
+const revisions = [
+  ["worked", change("Deployment", "web", "1", "", `"app:1"`)],
+  ["undone", change("Deployment", "web", "2", `"app:1"`, `"app:2"`)],
+  ["worked", change("Deployment", "web", "3", `"app:2"`, `"app:1"`)],
+  ["failed", change("Deployment", "web", "4", `"app:1"`, `"app:3"`), change("Volume", "data", "1", "", `"x"`)],
+  ["works", change("Deployment", "web", "5", `"app:3"`, `"app:4"`)],
+].map(([outcome, ...changes], i) => ({
+  number: i + 1, changeSet: `00000000000${i}`, author: "user:ada", timeMs: "1", message: `release ${i + 1}`, commit: "5f0c9a3b", outcome,
+  failure: ["undone", "failed"].includes(outcome) ? "deployment/web crashes" : "", changes, newest: i === 4,
+}));
+
+async function showProject(t, history, allowed) {
+  const { page, server } = await show(t, item("Deployment"));
+  Object.assign(server.answers, { history, can: { allowed } });
+  await Promise.all([page.waitForResponse("**/api/can"), page.getByRole("link", { name: "default" }).click()]);
+  return page;
+}
+
+test("a project offers the earlier revisions that have not failed, and shows the changes first", async (t) => {
+  const page = await showProject(t, { revisions }, true);
+  const back = page.getByRole("button", { name: "Roll back to this" });
+  await page.getByRole("article", { name: "Revision 2" }).getByText("failed, undone").waitFor();
+  await back.first().waitFor();
+  assert.deepEqual(await page.getByRole("article").filter({ has: back }).locator("b").allInnerTexts(), ["Revision 3", "Revision 1"]);
+  await auditLooks(page, "revisions");
+
+  await back.last().click();
+  await page.getByRole("dialog").getByText("peer rollback project/default --to 000000000000").waitFor();
+  const plan = await page.locator("dialog .plans").innerText();
+  assert.equal(plan.replace(/\s+/g, " "), `Change deployment/web spec.containers.app.image − "app:4" + "app:1" Keep volume/data`);
+  await auditLooks(page, "way back");
+});
+
+test("the way back says that a deleted secret does not return", async (t) => {
+  const secret = { ...change("Secret", "key", "1"), diff: [] };
+  const history = [{ ...revisions[0], changes: [secret] }, { ...revisions[4], changes: [{ ...secret, change: "gone", deletes: true }] }];
+  const page = await showProject(t, { revisions: history }, true);
+
+  await page.getByRole("button", { name: "Roll back to this" }).click();
+  await page.getByRole("dialog").getByText("Skip secret/key").waitFor();
+  await page.getByRole("dialog").getByText("Set them again").waitFor();
+});
+
+test("a viewer is offered no way back", async (t) => {
+  const page = await showProject(t, { revisions }, false);
+  await page.getByRole("article", { name: "Revision 1" }).waitFor();
+  assert.equal(await page.getByRole("button", { name: "Roll back to this" }).count(), 0);
+});
+
+test("a project's page says that an older peer lists no revisions", async (t) => {
+  const page = await showProject(t, { revisions: [], entries: [revisions[0].changes[0]] }, true);
+  await page.getByText("older release").waitFor();
+});

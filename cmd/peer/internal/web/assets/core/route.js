@@ -1,4 +1,5 @@
-// Addresses of pages: #/apps for a list, #/new/compose for a tab of a page, and #/Deployment/default/web/logs for a tab of an object.
+// Addresses of pages: #/apps for a list, #/new/compose for a tab of a page, #/project/shop for a project,
+// and #/Deployment/default/web/logs for a tab of an object.
 import { useEffect, useState } from "preact/hooks";
 
 /** @typedef {{page: string, key?: import("./types.js").Key, tab?: string}} Route */
@@ -8,6 +9,9 @@ import { useEffect, useState } from "preact/hooks";
  * @param {string} [tab]
  */
 export const hrefOf = (key, tab) => ["#", key.kind, key.namespace || "-", key.name, tab].filter(Boolean).join("/");
+
+/** @param {string} name */
+export const hrefOfProject = (name) => `#/project/${name}`;
 
 /** @returns {Route} */
 function current() {

@@ -37,8 +37,12 @@
  * @typedef {{path: string, old: string, new: string}} FieldDiff
  * @typedef {{
  *   key?: Key, rev: string, change: string, changeSet: string, author: string, timeMs: string, message: string, refused: string,
- *   deletes: boolean, current: boolean, diff: FieldDiff[]
+ *   deletes: boolean, current: boolean, diff: FieldDiff[], snapshots: Key[]
  * }} HistoryEntry
+ * @typedef {{
+ *   number: number, changeSet: string, author: string, timeMs: string, message: string, commit: string, outcome: string, failure: string,
+ *   changes: (HistoryEntry & {key: Key})[], newest: boolean
+ * }} Revision
  * @typedef {{step: string, action: string, machine: string, because: string[], blocked: string}} PlanStep
  * @typedef {{
  *   key: Key, result: string, diff: FieldDiff[], steps: PlanStep[], fromMachine: string, toMachine: string, gap: string, concerns: string[]

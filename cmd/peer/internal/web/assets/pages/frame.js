@@ -4,7 +4,7 @@ import { Cluster, worstTone } from "../core/cluster.js";
 import { capital } from "../core/format.js";
 import { html } from "../core/html.js";
 import { keyText } from "../core/keys.js";
-import { hrefOf } from "../core/route.js";
+import { hrefOf, hrefOfProject } from "../core/route.js";
 import { Sentence } from "../parts/notes.js";
 import { listOf, lists, rowsOf } from "./lists.js";
 
@@ -23,7 +23,7 @@ function ThemeButton() {
   return html`<button class="quiet" onClick=${() => setTheme(next)}>Theme: ${theme}</button>`;
 }
 
-/** Finds an object by a part of its name. The key / leads here. */
+/** Finds an object or a project by a part of its name. The key / leads here. */
 function Search() {
   const cluster = useContext(Cluster);
   const [text, setText] = useState("");
@@ -40,11 +40,16 @@ function Search() {
   }, []);
 
   const keys = text && cluster ? cluster.objects.map((s) => s.object.key) : [];
-  const found = keys.filter((key) => key.name && keyText(key).includes(text.toLowerCase())).slice(0, 8);
+  const projects = [...new Set(keys.map((key) => key.namespace))].filter(Boolean);
+  const places = [
+    ...keys.filter((key) => key.name).map((key) => ({ label: keyText(key), href: hrefOf(key) })),
+    ...projects.map((name) => ({ label: `project/${name}`, href: hrefOfProject(name) })),
+  ];
+  const found = places.filter(({ label }) => label.includes(text.toLowerCase())).slice(0, 8);
   /** @param {Event} event */
   const go = (event) => {
     event.preventDefault();
-    if (found.length > 0) location.hash = hrefOf(found[0]);
+    if (found.length > 0) location.hash = found[0].href;
     setText("");
   };
 
@@ -52,7 +57,7 @@ function Search() {
     <input ref=${input} type="search" aria-label="Go to an object" placeholder="Go to…  /" value=${text}
       onInput=${(/** @type {any} */ e) => setText(e.target.value)} />
     ${text && html`<ul>
-      ${found.map((key) => html`<li><a href=${hrefOf(key)} onClick=${() => setText("")}>${keyText(key)}</a></li>`)}
+      ${found.map(({ label, href }) => html`<li><a href=${href} onClick=${() => setText("")}>${label}</a></li>`)}
       ${found.length === 0 && html`<li class="muted">${cluster && !cluster.partial ? "Nothing matches" : "Loading…"}</li>`}
     </ul>`}
   </form>`;

@@ -20,7 +20,7 @@ import { Why } from "../panels/why.js";
 import { Actions } from "../parts/actions.js";
 import { CommandButton } from "../parts/command.js";
 import { Facts, Heading } from "../parts/layout.js";
-import { answered, Empty, Failed, Link, MachineLink, State, Time } from "../parts/notes.js";
+import { answered, Empty, Failed, Link, MachineLink, ProjectLink, State, Time } from "../parts/notes.js";
 import { Replicas } from "../parts/replicas.js";
 import { Urls } from "../parts/urls.js";
 
@@ -44,6 +44,7 @@ function Particulars({ of }) {
   const machine = of.key.kind === "Machine" ? cluster.machines.find((m) => m.name === of.key.name) : undefined;
   return html`<${Facts} of=${[
     ["Part of", parent && html`<${Link} to=${parent}>${keyText(parent)}<//>`],
+    ["Project", of.key.kind === "Namespace" && html`<${ProjectLink} name=${of.key.name} />`],
     ["Image", images(of.fields).join(", ")],
     ["Hosts", of.key.kind === "Site" && (get("spec.hosts")?.join(", ") ?? "all")],
     ["Certificate", of.key.kind === "Site" && html`<${Certificate} of=${of} />`],
@@ -119,10 +120,15 @@ function tabsOf(state, summary) {
   return all.filter(([, , content]) => content);
 }
 
+/** @param {Key} key */
+const placeOf = (key) => (key.namespace ? html`${key.kind} in <${ProjectLink} name=${key.namespace} />` : key.kind);
+
 /** @param {{target: Key}} props */
 function Missing({ target }) {
   const command = { title: `Restore ${keyText(target)}`, args: ["rollback", keyText(target)], effect: "It gets its last spec again." };
-  return html`<${Heading} title=${target.name} above=${target.kind}><${CommandButton} command=${command}>Undo its deletion<//><//>
+  return html`<${Heading} title=${target.name} above=${placeOf(target)}>
+      <${CommandButton} command=${command}>Undo its deletion<//>
+    <//>
     <${Empty} title="${keyText(target)} does not exist" />
     ${target.kind === "Deployment" && html`<${Leftovers} app=${target} />`}
     <${History} target=${target} rev="" />`;
@@ -133,7 +139,7 @@ export function ObjectPage({ target, tab = "" }) {
   const cluster = useCluster();
   /** @type {import("../core/answer.js").Answer<Status>} */
   const answer = useAnswer("status", { key: target }, cluster.now);
-  const above = [target.kind, target.namespace].filter(Boolean).join(" in ");
+  const above = placeOf(target);
 
   if (answer.failure?.code === "NotFound") return html`<${Missing} target=${target} />`;
   if (!answer.value) return html`<${Heading} title=${target.name} above=${above} />${answered(answer, () => null)}`;

@@ -6,14 +6,14 @@ import { keyText } from "../core/keys.js";
 import { CommandButton } from "../parts/command.js";
 import { Diff } from "../parts/diff.js";
 import { Card } from "../parts/layout.js";
-import { answered, Badge, Empty, Link, Time } from "../parts/notes.js";
+import { answered, Badge, Empty, Link, ProjectLink, Time } from "../parts/notes.js";
 
 /** @import { HistoryEntry, Key } from "../core/types.js" */
 
 const mostRevisions = 50;
 
-/** @param {HistoryEntry} entry */
-const authorOf = (entry) => entry.author.replace(/^user:/, "");
+/** @param {{author: string}} entry */
+export const authorOf = (entry) => entry.author.replace(/^user:/, "");
 
 /** @param {{entry: HistoryEntry, target: Key, restorable: boolean}} props */
 function Revision({ entry, target, restorable }) {
@@ -72,6 +72,7 @@ export function RecentChanges() {
             <${Link} to=${first.key} tab="history">${first.key && keyText(first.key)}<//>
             ${others.length > 0 && ` and ${others.length} more`}
             ${first.deletes && " deleted"}
+            ${first.key?.namespace && html` <span class="muted">in</span> <${ProjectLink} name=${first.key.namespace} />`}
           </div>
           <div class="muted">${first.message && `${first.message} · `}${authorOf(first)} · <${Time} ms=${first.timeMs} /></div>
         </li>`)}

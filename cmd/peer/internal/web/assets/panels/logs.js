@@ -1,5 +1,6 @@
 // The merged output of an object's pods, or the requests of a site.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { count } from "../core/format.js";
 import { html } from "../core/html.js";
 import { bytesOf, open } from "../core/server.js";
 import { Card } from "../parts/layout.js";
@@ -7,7 +8,9 @@ import { Failed } from "../parts/notes.js";
 
 /**
  * @import { Key, LogLine } from "../core/types.js"
+ * @typedef {{grep: string, sinceMs: number, untilMs: number}} Filter a time of 0 leaves that end of the range open
  * @typedef {{id: number, time: string, source: string, text: string, stream: string}} Line
+ * @typedef {{lines: Line[], notices: Line[], full?: boolean, failure?: Error, ended?: boolean}} Log if full, earlier lines may be missing
  */
 
 const firstLines = 300;
@@ -49,8 +52,9 @@ function Text({ text }) {
 /**
  * Replaces the advice for a terminal with that for this panel.
  * @param {Error} failure
+ * @param {string} label
  */
-const withButton = (failure) => new Error(failure.message.replace(/(run the command|ask) again/, "choose “Follow again”"));
+const withButton = (failure, label) => new Error(failure.message.replace(/(run the command|ask) again/, `choose “${label}”`));
 
 /**
  * Returns the last lines that the page has room for.
@@ -69,7 +73,7 @@ function newest(lines) {
  * @param {number} attempt
  */
 function useLines(request, attempt) {
-  const empty = /** @type {{lines: Line[], notices: Line[], failure?: Error, ended?: boolean}} */ ({ lines: [], notices: [] });
+  const empty = /** @type {Log} */ ({ lines: [], notices: [] });
   const [state, setState] = useState(empty);
   useEffect(() => {
     /** @type {LogLine[]} */
@@ -87,12 +91,22 @@ function useLines(request, attempt) {
     };
     const flush = () => {
       const added = arrived.splice(0).slice(-keptLines).map((line) => lineOf(line, ids++));
-      if (added.length > 0) setState((s) => ({ ...s, lines: newest([...s.lines, ...added]), notices: [...notices.values()] }));
+      if (added.length === 0) return;
+
+      setState((s) => {
+        const all = [...s.lines, ...added];
+        const lines = newest(all);
+        const full = s.full || lines.length < all.length || lines.length === keptLines;
+        return { ...s, lines, full, notices: [...notices.values()] };
+      });
     };
 
     setState(empty);
     const timer = setInterval(flush, 150);
-    const stream = open("logs", request, take, (failure) => setState((s) => ({ ...s, failure, ended: true })));
+    const stream = open("logs", request, take, (failure) => {
+      flush();
+      setState((s) => ({ ...s, failure, ended: true }));
+    });
     return () => {
       clearInterval(timer);
       stream.close();
@@ -104,46 +118,69 @@ function useLines(request, attempt) {
 /** @param {string} source */
 const hueOf = (source) => [...source].reduce((sum, c) => (sum * 31 + c.charCodeAt(0)) % 997, 0) % 5;
 
+/**
+ * Asks for a pattern and a time range, in the browser's time zone. The range includes its last minute.
+ * @param {{onFilter: (filter: Filter) => void}} props
+ */
+function FilterForm({ onFilter }) {
+  /** @param {any} event */
+  const submit = (event) => {
+    event.preventDefault();
+    const { grep, since, until } = event.target.elements;
+    onFilter({ grep: grep.value, sinceMs: Date.parse(since.value) || 0, untilMs: Date.parse(until.value) + 60e3 || 0 });
+  };
+
+  return html`<form class="range" onSubmit=${submit}>
+    <label>From <input name="since" type="datetime-local" /></label>
+    <label>To <input name="until" type="datetime-local" /></label>
+    <input name="grep" type="search" aria-label="Filter" placeholder="Regular expression" />
+    <button>Search</button>
+  </form>`;
+}
+
 /** @param {{target: Key}} props */
 export function Logs({ target }) {
-  const [grep, setGrep] = useState("");
+  const [filter, setFilter] = useState({ grep: "", sinceMs: 0, untilMs: 0 });
   const [held, setHeld] = useState(/** @type {Line[] | undefined} */ (undefined));
   const [attempt, setAttempt] = useState(0);
-  const request = { key: target, all: target.kind !== "Site", follow: true, tail: firstLines, grep };
-  const { lines, notices, failure, ended } = useLines(request, attempt);
+  const follow = !filter.untilMs;
+  const hasRange = Boolean(filter.sinceMs || filter.untilMs);
+  const request = { key: target, all: target.kind !== "Site", follow, tail: hasRange ? keptLines : firstLines, ...filter };
+  const { lines, notices, full, failure, ended } = useLines(request, attempt);
 
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => void (!held && box.current?.scrollTo(0, box.current.scrollHeight)), [lines, held]);
   const scrolled = () => {
     const { scrollTop = 0, clientHeight = 0, scrollHeight = 0 } = box.current ?? {};
-    if (!held && scrollHeight - scrollTop - clientHeight > 40) setHeld(lines);
-  };
-  /** @param {any} event */
-  const filter = (event) => {
-    event.preventDefault();
-    setHeld(undefined);
-    setGrep(event.target.elements.grep.value);
+    if (follow && !held && scrollHeight - scrollTop - clientHeight > 40) setHeld(lines);
   };
   const followAgain = () => {
     setHeld(undefined);
     setAttempt(attempt + 1);
   };
+  /** @param {Filter} chosen */
+  const search = (chosen) => {
+    setFilter(chosen);
+    followAgain();
+  };
 
-  const controls = html`<form onSubmit=${filter}>
-      <input name="grep" type="search" aria-label="Filter" placeholder="Regular expression ⏎" />
-    </form>
-    ${ended && (failure || !held)
-      ? html`<button class="primary" onClick=${followAgain}>Follow again</button>`
-      : html`<button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`}`;
+  const toggle = ended && (failure || !held)
+    ? html`<button class="primary" onClick=${followAgain}>Follow again</button>`
+    : html`<button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`;
+  const controls = html`<${FilterForm} onFilter=${search} />${follow && toggle}`;
+  const none = filter.grep || hasRange ? "No line matches" : "No lines";
   return html`<${Card} title=${target.kind === "Site" ? "Requests" : "Logs"} aside=${controls}>
-    <${Failed} failure=${failure && withButton(failure)} />
+    <${Failed} failure=${failure && withButton(failure, follow ? "Follow again" : "Search")} />
+    ${hasRange && full && html`<p class="caution" role="status">
+      Only the last ${count(lines.length, "line")} of this range are shown. Choose an earlier end to see those before.
+    </p>`}
     ${notices.map((notice) => html`<p key=${notice.id} class="caution" role="status">${notice.time} ${notice.text}</p>`)}
     <div class="logs" role="log" aria-live="off" aria-label="Lines" tabindex="0" ref=${box} onScroll=${scrolled}>
       ${(held ?? lines).map((line) => html`<div key=${line.id} class=${line.stream}>
         <span class="muted">${line.time}</span><span class="hue${hueOf(line.source)}">${line.source}</span><${Text} text=${line.text} />
       </div>`)}
-      ${lines.length === 0 && !failure && html`<p class="muted">${grep ? "No line matches" : "No lines"}${ended ? "." : " yet."}</p>`}
+      ${lines.length === 0 && !failure && html`<p class="muted">${none}${ended ? "." : " yet."}</p>`}
     </div>
-    ${ended && !failure && html`<footer class="muted" role="status">The log has ended.</footer>`}
+    ${ended && !failure && html`<footer class="muted"><p role="status">${follow ? "The log has ended." : "End of the range."}</p></footer>`}
   <//>`;
 }

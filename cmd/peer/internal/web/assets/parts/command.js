@@ -10,6 +10,7 @@ import { Dialog } from "./layout.js";
  * @property {string} title
  * @property {string[]} args
  * @property {string} [effect] a sentence about its consequences
+ * @property {import("../core/types.js").Children} [preview] its changes in detail
  * @property {boolean} [danger]
  * @property {boolean} [plans] whether the flag --plan shows its effects
  * @property {string} [input] the label of a value for its standard input
@@ -48,6 +49,7 @@ function CommandDialog({ command, onClose }) {
   const result = output?.exit === 0 ? "Done" : "It failed";
   return html`<${Dialog} title=${command.title} onClose=${onClose}>
     ${command.effect && html`<p>${command.effect}</p>`}
+    ${!output && command.preview}
     <pre class="command">peer ${command.args.join(" ")}</pre>
     ${!output && plan?.text && html`<pre class="output" tabindex="0">${plan.text}</pre>`}
     ${!output && command.input && html`<label class="stacked">${command.input}

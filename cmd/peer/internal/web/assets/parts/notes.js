@@ -3,7 +3,7 @@ import { useCluster } from "../core/cluster.js";
 import { capital, relative } from "../core/format.js";
 import { html } from "../core/html.js";
 import { machineKey, shortName } from "../core/keys.js";
-import { hrefOf } from "../core/route.js";
+import { hrefOf, hrefOfProject } from "../core/route.js";
 
 /** @import { Children, Key, Summary, Tone } from "../core/types.js" */
 
@@ -33,6 +33,9 @@ export const None = () => html`<span class="muted">–</span>`;
 
 /** @param {{to: Key, tab?: string, children?: Children}} props */
 export const Link = ({ to, tab, children }) => html`<a href=${hrefOf(to, tab)}>${children ?? shortName(to)}</a>`;
+
+/** @param {{name: string}} props */
+export const ProjectLink = ({ name }) => html`<a class="project" href=${hrefOfProject(name)}>${name}</a>`;
 
 /** @param {{name?: string}} props */
 export const MachineLink = ({ name }) => (name ? html`<${Link} to=${machineKey(name)} />` : html`<${None} />`);
