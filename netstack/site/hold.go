@@ -56,7 +56,7 @@ func newSearch(p *pods, v visit) search {
 
 func (s *search) end() {
 	if s.held {
-		s.pods.held.Add(-1)
+		s.pods.held.release(s.visit.site)
 	}
 }
 
@@ -154,13 +154,8 @@ func (s *search) patience() time.Duration {
 
 // takePlace reports whether the request is among those that may wait.
 func (s *search) takePlace() bool {
-	if s.held {
-		return true
-	}
-
-	s.held = s.pods.held.Add(1) <= maxHeld
 	if !s.held {
-		s.pods.held.Add(-1)
+		s.held = s.pods.held.take(s.visit.site)
 	}
 	return s.held
 }

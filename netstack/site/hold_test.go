@@ -23,7 +23,7 @@ var (
 
 // awaitHeld returns when a request waits, or has its result.
 func awaitHeld[T any](c *changing, result <-chan T) {
-	for len(result) == 0 && c.held.Load() == 0 {
+	for len(result) == 0 && c.held.len() == 0 {
 		runtime.Gosched()
 	}
 }
@@ -66,23 +66,24 @@ func TestAHoldIsBoundedInNumberAndTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newChanging(nowhere, Traits{})
 		c.set(nil, restarting)
-		for range maxHeld {
+		const ofOneSite = maxHeld / 2
+		for range ofOneSite {
 			c.request(http.MethodGet)
 		}
 		synctest.Wait()
 
 		oneMore := c.request(http.MethodGet)
 		synctest.Wait()
-		if len(oneMore) == 0 || c.held.Load() != maxHeld {
-			t.Errorf("%d requests wait, want %d, and an answer for the next", c.held.Load(), maxHeld)
+		if len(oneMore) == 0 || c.held.len() != ofOneSite {
+			t.Errorf("%d requests wait, want %d, and an answer for the next", c.held.len(), ofOneSite)
 		}
 
 		<-time.After(holdTime)
 		c.set(nil, restarting)
 		late := c.request(http.MethodGet)
 		synctest.Wait()
-		if len(late) == 0 || c.held.Load() != 0 {
-			t.Errorf("after the hold, %d requests wait, want none", c.held.Load())
+		if len(late) == 0 || c.held.len() != 0 {
+			t.Errorf("after the hold, %d requests wait, want none", c.held.len())
 		}
 	})
 }

@@ -46,8 +46,8 @@ type pods struct {
 	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
 	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64
-	// held counts the requests that a hold has made wait, until they have an answer.
-	held atomic.Int64
+	// held has the requests that a hold has made wait, until they have an answer.
+	held *sharedPlaces
 }
 
 // visit is a request that has found its route.
