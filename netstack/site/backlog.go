@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/lobby"
 )
 
@@ -18,6 +19,9 @@ const (
 	// A body that nothing has read for stallTime counts as a backlog of its connection.
 	stallTime   = 100 * time.Millisecond
 	maxBacklogs = 192
+	// maxHeldBacklogs limits the connections with a body that waits in a hold. Such a body is no fault of its client or of a slow pod,
+	// so it evicts no connection, and is refused if there is no place.
+	maxHeldBacklogs = 128
 )
 
 // backlog gives a connection a place in a lobby while any of its bodies is stalled. The connection is closed if it loses the place.
@@ -28,6 +32,8 @@ type backlog struct {
 	mu      sync.Mutex // guards the fields below, and those of the connection's stalls
 	stalled int
 	place   *lobby.Guest // nil unless a body is stalled
+	held    int
+	release func() // frees its place among maxHeldBacklogs; nil unless a body is held
 }
 
 type backlogKey struct{}
@@ -52,6 +58,7 @@ const (
 	flowing stallState = iota // a read waits for the client, so nothing is buffered
 	paused
 	stalled
+	held // it waits in a hold, and counts as that until it is read
 	ended
 )
 
@@ -84,24 +91,56 @@ func (s *stall) expire() {
 	}
 }
 
+// hold exempts the body from counting as stalled until it is read. It reports false if its connection gets none of the places.
+func (s *stall) hold(places *sharedPlaces, site api.Key) bool {
+	if s == nil {
+		return true
+	}
+
+	b := s.of
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.state == held || s.state == ended {
+		return true
+	}
+
+	if b.held == 0 {
+		if !places.take(site) {
+			return false
+		}
+		b.release = func() { places.release(site) }
+	}
+	b.held++
+	s.setLocked(held)
+	return true
+}
+
 // set notes that a read begins or returns, or that the request has ended.
 func (s *stall) set(next stallState) {
 	if s == nil {
 		return
 	}
 
-	b := s.of
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if s.state == ended {
-		return
-	}
+	s.of.mu.Lock()
+	defer s.of.mu.Unlock()
+	s.setLocked(next)
+}
 
-	if s.state == stalled {
+func (s *stall) setLocked(next stallState) {
+	switch b := s.of; s.state {
+	case ended:
+		return
+	case stalled:
 		b.stalled--
 		if b.stalled == 0 {
 			b.place.Leave()
 			b.place = nil
+		}
+	case held:
+		b.held--
+		if b.held == 0 {
+			b.release()
+			b.release = nil
 		}
 	}
 

@@ -33,7 +33,7 @@ type handler struct {
 func newHandler(endpoints Endpoints, log *slog.Logger) *handler {
 	h := &handler{pods: pods{endpoints: endpoints, traits: func(api.Key, string) Traits { return Traits{} }, log: log, now: time.Now}}
 	h.filters = filter.New()
-	h.held = newSharedPlaces(maxHeld)
+	h.held, h.heldBacklogs = newSharedPlaces(maxHeld), newSharedPlaces(maxHeldBacklogs)
 	h.table.Store(newTable(nil))
 	h.callers.Store(newCallers(nil))
 	return h

@@ -111,7 +111,7 @@ func (s *search) excuse(to choice, err error) bool {
 // await waits during a hold, and reports whether there is a pod to try then.
 func (s *search) await(ctx context.Context) bool {
 	s.deadline = cmp.Or(s.deadline, time.Now().Add(holdTime))
-	if s.patience() <= 0 || !s.takePlace() {
+	if s.patience() <= 0 || !s.takePlace(bodyOf(ctx)) {
 		return false
 	}
 	if len(s.tried) > 0 && !wake.After(ctx, s.pauses.Next()) {
@@ -153,9 +153,9 @@ func (s *search) patience() time.Duration {
 }
 
 // takePlace reports whether the request is among those that may wait.
-func (s *search) takePlace() bool {
+func (s *search) takePlace(b *body) bool {
 	if !s.held {
 		s.held = s.pods.held.take(s.visit.site)
 	}
-	return s.held
+	return s.held && b.hold(s.pods.heldBacklogs, s.visit.site)
 }

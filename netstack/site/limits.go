@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/lobby"
 )
 
@@ -50,6 +51,7 @@ func limit(places *lobby.Lobby, h http.Handler) http.Handler {
 				// The server leaves unread bytes with the request, and a stopped timer can keep that alive for long.
 				defer b.Close()
 			}
+			r = r.WithContext(context.WithValue(ctx, bodyKey{}, b))
 			r.Body = b
 		}
 		h.ServeHTTP(out, r)
@@ -66,6 +68,19 @@ type body struct {
 	io.ReadCloser
 	place *lobby.Guest
 	stall *stall // nil if the server buffers little of it
+}
+
+type bodyKey struct{}
+
+// bodyOf returns the body of the request that has a context, or nil. Filters may have wrapped the request's own field.
+func bodyOf(ctx context.Context) *body {
+	b, _ := ctx.Value(bodyKey{}).(*body)
+	return b
+}
+
+// hold notes that the request is about to wait in a hold, and reports whether it may. It accepts nil.
+func (b *body) hold(backlogs *sharedPlaces, site api.Key) bool {
+	return b == nil || b.stall.hold(backlogs, site)
 }
 
 // Read implements io.Reader.

@@ -48,6 +48,8 @@ type pods struct {
 	requests, failed atomic.Int64
 	// held has the requests that a hold has made wait, until they have an answer.
 	held *sharedPlaces
+	// heldBacklogs has the connections of HTTP/2 that buffer a large body of such a request.
+	heldBacklogs *sharedPlaces
 }
 
 // visit is a request that has found its route.
