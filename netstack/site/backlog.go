@@ -45,6 +45,14 @@ func withBacklog(places *lobby.Lobby) func(context.Context, net.Conn) context.Co
 	}
 }
 
+// connOf returns the connection of a request's context, or nil.
+func connOf(ctx context.Context) net.Conn {
+	if b, ok := ctx.Value(backlogKey{}).(*backlog); ok {
+		return b.conn
+	}
+	return nil
+}
+
 // stall watches one body. All methods accept nil.
 type stall struct {
 	of    *backlog

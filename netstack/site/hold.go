@@ -25,6 +25,8 @@ const (
 	maxHeld = maxRequests / 2
 	// noticeTime is how much later than the kernel's routes this process may learn of a failover.
 	noticeTime = time.Second
+	// hangUpPoll is how long a request with a body may keep its place after its client has left.
+	hangUpPoll = time.Second
 	// A held request pauses between two attempts, from firstRedial up to longestRedial.
 	firstRedial, longestRedial = 25 * time.Millisecond, 400 * time.Millisecond
 )
@@ -111,7 +113,8 @@ func (s *search) excuse(to choice, err error) bool {
 // await waits during a hold, and reports whether there is a pod to try then.
 func (s *search) await(ctx context.Context) bool {
 	s.deadline = cmp.Or(s.deadline, time.Now().Add(holdTime))
-	if s.patience() <= 0 || !s.takePlace(bodyOf(ctx)) {
+	body := bodyOf(ctx)
+	if s.patience() <= 0 || !s.takePlace(body) {
 		return false
 	}
 	if len(s.tried) > 0 && !wake.After(ctx, s.pauses.Next()) {
@@ -119,6 +122,10 @@ func (s *search) await(ctx context.Context) bool {
 	}
 
 	for {
+		if body.cancelIfAbandoned() {
+			return false
+		}
+
 		changed := s.pods.changes.next()
 		if (failover{s.pods}).hasTrusted(s.visit.fromOutside(), nil) {
 			return true
@@ -130,7 +137,7 @@ func (s *search) await(ctx context.Context) bool {
 		}
 		select {
 		case <-changed:
-		case <-time.After(patience):
+		case <-time.After(min(patience, hangUpPoll)):
 		case <-ctx.Done():
 			return false
 		}

@@ -3,14 +3,12 @@ package site
 import (
 	"bufio"
 	"context"
-	"io"
 	"net"
 	"net/http"
 	"runtime"
 	"sync"
 	"time"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/lobby"
 )
 
@@ -44,7 +42,10 @@ func limit(places *lobby.Lobby, h http.Handler) http.Handler {
 
 		r = r.WithContext(ctx)
 		if r.ContentLength != 0 {
-			b := &body{ReadCloser: r.Body, place: place}
+			b := &body{ReadCloser: r.Body, place: place, cancel: cancel}
+			if r.ProtoMajor == 1 {
+				b.conn = connOf(ctx)
+			}
 			if r.ProtoMajor == 2 && (r.ContentLength < 0 || r.ContentLength > smallBody) {
 				b.stall = watchStall(ctx)
 				defer b.stall.set(ended)
@@ -61,37 +62,6 @@ func limit(places *lobby.Lobby, h http.Handler) http.Handler {
 			_ = http.NewResponseController(w).Flush()
 		}
 	})
-}
-
-// body is the body of a request. It records activity in the lobby.
-type body struct {
-	io.ReadCloser
-	place *lobby.Guest
-	stall *stall // nil if the server buffers little of it
-}
-
-type bodyKey struct{}
-
-// bodyOf returns the body of the request that has a context, or nil. Filters may have wrapped the request's own field.
-func bodyOf(ctx context.Context) *body {
-	b, _ := ctx.Value(bodyKey{}).(*body)
-	return b
-}
-
-// hold notes that the request is about to wait in a hold, and reports whether it may. It accepts nil.
-func (b *body) hold(backlogs *sharedPlaces, site api.Key) bool {
-	return b == nil || b.stall.hold(backlogs, site)
-}
-
-// Read implements io.Reader.
-func (b *body) Read(p []byte) (int, error) {
-	b.stall.set(flowing)
-	n, err := b.ReadCloser.Read(p)
-	b.place.Touch()
-	if err == nil {
-		b.stall.set(paused)
-	}
-	return n, err
 }
 
 // answer is the response to a client. It records activity in the lobby.

@@ -44,6 +44,9 @@ type recordingConn struct {
 	detached atomic.Bool
 }
 
+// NetConn returns the wrapped connection.
+func (c *recordingConn) NetConn() net.Conn { return c.Conn }
+
 // Read implements net.Conn.
 func (c *recordingConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)

@@ -30,5 +30,8 @@ type translatedConn struct {
 	client net.Addr
 }
 
+// NetConn returns the wrapped connection.
+func (c translatedConn) NetConn() net.Conn { return c.Conn }
+
 // RemoteAddr implements net.Conn.
 func (c translatedConn) RemoteAddr() net.Addr { return c.client }

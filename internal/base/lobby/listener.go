@@ -35,6 +35,9 @@ type conn struct {
 	guest *Guest
 }
 
+// NetConn returns the wrapped connection.
+func (c *conn) NetConn() net.Conn { return c.Conn }
+
 // Read reads from the connection, and is a sign of life.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
