@@ -57,3 +57,13 @@ func TestNoOneOffPodEscapesTheVPNOfItsApp(t *testing.T) {
 		t.Errorf("got %v, want a refusal that names the container vpn", fault)
 	}
 }
+
+func TestAOneOffPodHasNoHooksOfItsApp(t *testing.T) {
+	app := oneOffSpec(t, `containers: {app: {image: a, postStart: {join: {command: [join], env: {A: b}}},
+  preStop: {leave: {command: [leave]}}}}`)
+	got, _, fault := OneOff{Spec: app, Container: "app", Holder: "m1"}.Fields()
+	want := oneOffSpec(t, `oneOff: m1, restart: never, stop: {signal: SIGTERM}, onLoss: replace, containers: {app: {image: a}}`)
+	if fault != nil || !maps.Equal(got, want) {
+		t.Errorf("%v; the spec differs in %v", fault, api.Diff(want, got))
+	}
+}
