@@ -6,7 +6,7 @@ enum {
 	SYS_read = 0, SYS_write = 1, SYS_close = 3, SYS_rt_sigprocmask = 14, SYS_ioctl = 16, SYS_clone = 56, SYS_execve = 59,
 	SYS_wait4 = 61, SYS_kill = 62, SYS_setsid = 112, SYS_exit_group = 231, SYS_openat = 257, SYS_ppoll = 271,
 	SYS_signalfd4 = 289, SYS_dup3 = 292, SYS_pipe2 = 293, SYS_rt_sigaction = 13, SYS_socket = 41, SYS_connect = 42,
-	SYS_sendmsg = 46,
+	SYS_sendmsg = 46, SYS_getpid = 39,
 };
 
 static long sys(long number, long a, long b, long c, long d, long e)
@@ -23,7 +23,7 @@ enum {
 	SYS_dup3 = 24, SYS_ioctl = 29, SYS_openat = 56, SYS_close = 57, SYS_pipe2 = 59, SYS_read = 63, SYS_write = 64,
 	SYS_ppoll = 73, SYS_signalfd4 = 74, SYS_exit_group = 94, SYS_kill = 129, SYS_rt_sigprocmask = 135, SYS_setsid = 157,
 	SYS_clone = 220, SYS_execve = 221, SYS_wait4 = 260, SYS_rt_sigaction = 134, SYS_socket = 198, SYS_connect = 203,
-	SYS_sendmsg = 211,
+	SYS_sendmsg = 211, SYS_getpid = 172,
 };
 
 static long sys(long number, long a, long b, long c, long d, long e)
@@ -45,7 +45,7 @@ __asm__(".globl _start\n_start: mov x0, sp\nbl start");
 #define CALL(...) CALL5(__VA_ARGS__, 0, 0, 0, 0, 0, 0)
 #define CALL5(name, a, b, c, d, e, ...) sys(SYS_##name, (long)(a), (long)(b), (long)(c), (long)(d), (long)(e))
 
-enum { EPERM = 1, ENOENT = 2, EINTR = 4, ENOEXEC = 8, EAGAIN = 11, EACCES = 13, ENOTDIR = 20 };
+enum { EPERM = 1, ENOENT = 2, ESRCH = 3, EINTR = 4, ENOEXEC = 8, EAGAIN = 11, EACCES = 13, ENOTDIR = 20 };
 enum { AT_FDCWD = -100, O_RDWR = 02, O_NOCTTY = 0400, O_CLOEXEC = 02000000 };
 enum { SIG_SETMASK = 2, SIGTERM = 15, SIGCHLD = 17, WNOHANG = 1 };
 enum { SIG_IGN = 1, SIGHUP = 1, SIGINT = 2, SIGPIPE = 13 };

@@ -8,6 +8,9 @@ enum { FIRST_PROGRAM_ARG = 3 };
 // DRAIN_SECONDS limits the wait for the terminal's last output, since an orphan may keep the terminal open.
 enum { DRAIN_SECONDS = 5 };
 
+// POLL_NANOSECONDS is how often an idle container that stops checks for the end of its processes.
+enum { POLL_NANOSECONDS = 20 * 1000 * 1000 };
+
 // after returns the rest of a text that begins with prefix, or 0.
 static const char *after(const char *text, const char *prefix)
 {
@@ -226,13 +229,29 @@ static int receive_signals(void)
 	return must(CALL(signalfd4, -1, &all, sizeof all, O_CLOEXEC), "receive signals");
 }
 
+// end_others passes SIGTERM on to all other processes of the container, and waits until they have ended, since the kernel kills
+// them when the reaper exits. The runtime bounds the wait. A command is no child of the reaper, so no signal tells of its end.
+static void end_others(void)
+{
+	if (CALL(getpid) != 1)
+		return; // the container shares the machine's processes, and -1 would mean all of those
+
+	for (long found = CALL(kill, -1, SIGTERM); found != -ESRCH; found = CALL(kill, -1, 0)) {
+		struct timespec pause = {0, POLL_NANOSECONDS};
+		CALL(ppoll, 0, 0, &pause);
+		reap(0);
+	}
+}
+
 // idle collects orphans until a signal asks the container to stop.
 static _Noreturn void idle(int signals)
 {
 	for (;;) {
 		struct signalfd_siginfo signal;
-		if (CALL(read, signals, &signal, sizeof signal) > 0 && signal.number == SIGTERM)
+		if (CALL(read, signals, &signal, sizeof signal) > 0 && signal.number == SIGTERM) {
+			end_others();
 			CALL(exit_group, 0);
+		}
 		reap(0);
 	}
 }
