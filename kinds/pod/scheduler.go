@@ -144,6 +144,11 @@ func (r placementRequest) place(v lifecycle.View) (scheduleOutputs, *lifecycle.E
 	}
 	need.Data = data
 
+	// Volumes leave without regard to a one-off pod. It gives up its machine even if it can't follow, so that its holder deletes it.
+	if known && IsOneOff(o.Fields) && !r.hasItsVolumes() {
+		stay = on("")
+	}
+
 	machines := r.machines(v, &need)
 	p := sched.Place(need, machines)
 	if known && r.Prefer != "" && p.Machine != r.Prefer && slices.Contains(standIns(o, v.Cluster()), r.Prefer) {

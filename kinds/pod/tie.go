@@ -44,7 +44,7 @@ func (Pods) Ties(c lifecycle.Cluster, key api.Key) bool {
 		replicas := fields.DeploymentStatus(r.Outputs).Replicas()
 		isStopped := r.Phase != lifecycle.PhaseNever && replicas == 0 // an earlier release has left no ties
 		hasRun := o.Results["container"].Executor != "" || isStopped || len(r.Outputs.Keys(maintenance.FieldTies)) > 0
-		return !o.Deleted && o.Key.Kind != "Job" && hasRun && len(TiedBy(o.Fields)) > 0
+		return !o.Deleted && o.Key.Kind != "Job" && !IsOneOff(o.Fields) && hasRun && len(TiedBy(o.Fields)) > 0
 	})
 }
 

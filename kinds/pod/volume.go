@@ -136,6 +136,7 @@ func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
 func asUser(o *lifecycle.Object) volume.User {
 	u := volume.User{Pod: o, Stuck: StartedOnce(o), Once: StartedOnce(o), Placed: fields.PodStatus(o.Results["schedule"].Outputs).Machine()}
 	u.Require, u.NeedsManager = maps.Collect(fields.PodSpec(o.Fields).Require().All()), needsManager(o.Fields)
+	u.Follows = IsOneOff(o.Fields)
 	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), u.Require, o.Fields["spec.runtime"])
 	addExcluded(&u.Exclude, o.Fields)
 	if len(u.Exclude) > 0 {
@@ -236,7 +237,7 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 	for _, machine := range w.Avoid {
 		need.Refused[machine] = "has the data already"
 	}
-	machines := candidates(v, append(keys, api.Key{}), runtime, need.Ports)
+	machines := candidates(v, slices.Concat(keys, []api.Key{{}}, w.Followers), runtime, need.Ports)
 	requireMemoryCgroup(v, &need)
 	for i, m := range machines {
 		machines[i].Barred = Barred(v.Cluster(), w.Namespace, nil, m.Name)

@@ -18,7 +18,7 @@ func derive(g *group, o *lifecycle.Object) (d derived) {
 	d.Causes = g.causesToMove()
 
 	var ids []string
-	for _, u := range g.users {
+	for _, u := range g.mounters {
 		ids, d.Images = append(ids, u.Pod.ID), append(d.Images, u.Images...)
 		if u.Runs == s.Claim.Machine && slices.Contains(u.Volumes, s.Key) {
 			d.Running = append(d.Running, u.Pod.Key.String())
@@ -47,7 +47,7 @@ func derive(g *group, o *lifecycle.Object) (d derived) {
 
 func (g *group) location() location {
 	next := transition(g.homeFacts())
-	next.Mounted, next.KeepSync = mountedInConversion(g.self, g.users), postponesConversion(g.self, g.volumes)
+	next.Mounted, next.KeepSync = mountedInConversion(g.self, g.mounters), postponesConversion(g.self, g.volumes)
 
 	l := location{Next: next, NextBelongs: g.c.Belongs(next.machine())}
 	if next.fromCopy() {

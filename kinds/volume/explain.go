@@ -284,7 +284,7 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		return fmt.Sprintf("it fails over when a majority of the voters agrees, and only %d of %d do", agree, voters),
 			finding.ForCode(api.NoMajority)
 	}
-	for _, u := range g.users {
+	for _, u := range g.mounters {
 		if u.Unguarded && u.Runs == home {
 			return fmt.Sprintf("it does not fail over, since %s has not restarted since failover was turned on, and may still write", u.Pod.Key),
 				finding.Advise("Bring %s back. If it is permanently off, continue from a copy with `peer volume recover`.", home)

@@ -39,7 +39,7 @@ type homeFacts struct {
 func (g *group) homeFacts() homeFacts {
 	c, home := g.c, g.self.Claim.Machine
 	return homeFacts{
-		Volume: g.self, Group: g.volumes, Users: g.users,
+		Volume: g.self, Group: g.volumes, Users: g.mounters,
 
 		AwaitedWorkload: func(r Restore) (string, bool) { return awaitedWorkload(c, r) },
 		HomeSilentFor:   func(d time.Duration) bool { return g.silentFor(home, d) },

@@ -40,6 +40,8 @@ type User struct {
 	Unguarded bool
 	// Once means that it has started, and never starts again.
 	Once bool
+	// Follows means that it goes where its volumes go, or ends, and has no say in their place.
+	Follows bool
 }
 
 // Wish has the constraints on the choice of a machine.
@@ -52,6 +54,8 @@ type Wish struct {
 	Namespace string
 	// IgnoreDevices admits machines that lack the devices of the pods.
 	IgnoreDevices bool
+	// Followers are pods whose reservations don't count; see [User.Follows].
+	Followers []api.Key
 	// Barred returns why the volumes rule a machine out, or "". Optional.
 	Barred func(machine string) string
 }
@@ -65,7 +69,8 @@ type group struct {
 	pods    Pods
 	self    State
 	volumes []State // sorted by key
-	users   []User
+	// users are the pods that decide the group's place. mounters are those and the followers, since any of them may write.
+	users, mounters []User
 }
 
 func groupOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) *group {
@@ -77,7 +82,10 @@ func groupOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) *group {
 			if seen[u.Pod.Key] {
 				continue
 			}
-			seen[u.Pod.Key], g.users = true, append(g.users, u)
+			seen[u.Pod.Key], g.mounters = true, append(g.mounters, u)
+			if u.Follows && u.Runs == "" { // it keeps volumes together, but does not bring them together
+				continue
+			}
 			for _, key := range u.Volumes {
 				if other, ok := c.Object(key); ok && !other.Deleted && !seen[key] && !u.Pod.Deleted && slices.Contains(u.Volumes, g.volumes[i].Key) {
 					seen[key], g.volumes = true, append(g.volumes, In(c, other))
@@ -85,12 +93,13 @@ func groupOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) *group {
 			}
 		}
 	}
-	for i, u := range g.users {
+	for i, u := range g.mounters {
 		isMissed := func(s State) bool { return s.dataMissing && s.Home() == u.Runs && slices.Contains(u.Volumes, s.Key) }
-		g.users[i].Stuck = u.Stuck || slices.ContainsFunc(g.volumes, isMissed)
+		g.mounters[i].Stuck = u.Stuck || slices.ContainsFunc(g.volumes, isMissed)
 	}
 	slices.SortFunc(g.volumes, func(a, b State) int { return a.Key.Compare(b.Key) })
-	slices.SortFunc(g.users, func(a, b User) int { return a.Pod.Key.Compare(b.Pod.Key) })
+	slices.SortFunc(g.mounters, func(a, b User) int { return a.Pod.Key.Compare(b.Pod.Key) })
+	g.users = slices.DeleteFunc(slices.Clone(g.mounters), func(u User) bool { return u.Follows })
 	return g
 }
 
@@ -201,6 +210,12 @@ func (g *group) fit(w constraints) (machine, why string) {
 			pods = append(pods, u.Pod)
 		}
 	}
+	for _, u := range g.mounters {
+		if u.Follows {
+			w.Followers = append(w.Followers, u.Pod.Key)
+		}
+	}
+
 	w.Seed, w.Namespace = g.volumes[0].ID, g.self.Key.Namespace
 	w.Barred = func(machine string) string { return syncLack(g, machine) }
 	if g.isHome(w.Only) && (len(pods) == 0 || slices.ContainsFunc(g.users, func(u User) bool { return u.Placed == w.Only })) {

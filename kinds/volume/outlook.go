@@ -73,7 +73,7 @@ func whyNoFailover(g *group) string {
 	if !g.c.Member(g.self.Claim.Machine).Silent {
 		return "a failover needs a majority of the voters"
 	}
-	for _, u := range g.users {
+	for _, u := range g.mounters {
 		if u.Unguarded && u.Runs == g.self.Claim.Machine {
 			return fmt.Sprintf("%s has not restarted since failover was turned on", u.Pod.Key)
 		}

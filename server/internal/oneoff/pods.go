@@ -95,10 +95,38 @@ func (p *Pods) Hold(ctx context.Context, author string, one Pod, use func() erro
 	if err != nil {
 		return err
 	}
-	if err := use(); err != nil {
+
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	departure := make(chan error, 1) // the only result
+	go func() { departure <- p.deleteOnDeparture(watching, author, one.Key, machine) }()
+
+	err = use()
+	stop()
+	if err := cmp.Or(<-departure, err); err != nil {
 		return err
 	}
 	return p.Read(ctx, func(c *peer.Core) *api.Error { return interruption(c, one.Key, machine) })
+}
+
+// deleteOnDeparture deletes a pod once it has to leave its machine, and returns that reason. It returns nil if the context ends first.
+// A command can't move, and the pod would otherwise run, and hold up the move of its volumes, until another machine is ready for it.
+func (p *Pods) deleteOnDeparture(ctx context.Context, author string, key api.Key, machine string) error {
+	for wake.After(ctx, departurePoll) {
+		var reason *api.Error
+		_ = p.Read(ctx, func(c *peer.Core) *api.Error { // it fails only when the context or the peer ends
+			if seen, ok := c.See(key); ok && machineOf(seen.Object) != machine {
+				reason = interruption(c, key, machine)
+			}
+			return nil
+		})
+
+		if reason != nil {
+			p.delete(context.WithoutCancel(ctx), author, key, "it has to leave "+machine)
+			return wire.Error(reason)
+		}
+	}
+	return nil
 }
 
 func (p *Pods) write(ctx context.Context, author, message string, e peer.Edit) error {
@@ -121,6 +149,8 @@ const (
 	// patience is how long a step of a pod may keep failing. A refusal by the first machine, or a secret on its way, take less.
 	patience = 10 * time.Second
 	poll     = 50 * time.Millisecond
+	// departurePoll is slower, since it lasts as long as a command.
+	departurePoll = 500 * time.Millisecond
 )
 
 // await returns the machine on which a pod's container has started. A slow step, such as a pull, may take as long as its own timeout.
@@ -170,8 +200,10 @@ func interruption(c *peer.Core, key api.Key, machine string) *api.Error {
 		why = "was stopped"
 	case seen.Object.Fields.Has(volume.FieldRestore):
 		why = "was stopped for a rollback of its data"
+	case pod.Parked(seen.Object):
+		why = "was stopped for a drain of " + machineOf(seen.Object)
 	case machine != "" && machineOf(seen.Object) != machine:
-		why = fmt.Sprintf("had to leave %s, as in a drain", machine)
+		why = fmt.Sprintf("had to leave %s, as in a drain or a move of its volumes", machine)
 	default:
 		return nil
 	}
