@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 
@@ -110,7 +111,7 @@ func deriveImage(o *lifecycle.Object, c lifecycle.Cluster) forImage {
 }
 
 func derivePins(o *lifecycle.Object, c lifecycle.Cluster) codec.Raw {
-	if pins, ok := o.Fields[FieldPins]; ok {
+	if pins := cmp.Or(o.Fields[FieldPins], o.Fields[FieldOneOffPins]); pins != "" {
 		return codec.Raw(pins)
 	}
 	return codec.Raw(Pins(o.Key.Namespace, o.Fields, c))

@@ -127,7 +127,7 @@ type completion struct {
 
 // pinnedValues is read by the steps that provide configs and secrets.
 type pinnedValues struct {
-	// Pins is the list of the versions that a placed pod uses: those of [FieldPins], or else the current [Pins]. It is "" if the pod
-	// uses no config and no secret.
+	// Pins is the list of the versions that a placed pod uses: those of [FieldPins] or [FieldOneOffPins], or else the current [Pins].
+	// It is "" if the pod uses no config and no secret.
 	Pins codec.Raw `path:"pins"`
 }

@@ -15,11 +15,19 @@ import (
 // FieldOneOff names, in the pod of a one-off command, the machine that has the command's connection.
 const FieldOneOff = "spec.oneOff"
 
+// FieldOneOffPins replaces [FieldPins] in a one-off pod, since only a loop may write that.
+const FieldOneOffPins = "spec.oneOffPins"
+
 var oneOffFields = []api.Field{
 	{Path: FieldOneOff, Type: api.TypeString, Since: features.Projects,
 		Doc: "Marks the pod of `peer run --like`, and names the machine that took that command. The pod is deleted when the command " +
-			"or its connection ends, or when that machine has been silent for 30s. Its container waits instead of running its " +
-			"program, and keeps the configs and secrets that it has started with. No Service selects it."},
+			"or its connection ends, when that machine has been silent for 30s, or when the pod has to leave its own machine. Its " +
+			"container waits instead of running its program, and keeps the configs and secrets that it has started with. At a stop, " +
+			"the command gets SIGTERM and stop.grace, unless it shares the machine's processes. No Service selects the pod, and it " +
+			"neither moves a volume nor keeps one from moving."},
+	{Path: FieldOneOffPins, Type: api.TypeStrings, Since: features.Projects,
+		Doc: "The versions of the configs and secrets of a one-off pod. `peer run --like` copies them from spec.parent.pins of the " +
+			"app's pod, which has earlier ones after a failed rollout."},
 }
 
 // IsOneOff reports whether a spec is that of the pod of a one-off command.
@@ -67,6 +75,9 @@ func (o OneOff) Fields() (spec api.Fields, unmounted []string, fault *api.Error)
 	}
 	spec[FieldOneOff], spec["spec.restart"] = api.Str(o.Holder), api.Str(host.RestartNever)
 	spec["spec.stop.signal"] = api.Str("SIGTERM") // and not the image's, since its program doesn't run
+	if pins, ok := o.Spec[FieldPins]; ok {
+		spec[FieldOneOffPins] = pins
+	}
 
 	for name, m := range containersOf(o.Spec).Get(o.Container).Mounts().All() {
 		if !o.mount(spec, name, m) {

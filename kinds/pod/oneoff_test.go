@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
 )
 
 func oneOffSpec(t *testing.T, text string) api.Fields {
@@ -65,5 +68,19 @@ func TestAOneOffPodHasNoHooksOfItsApp(t *testing.T) {
 	want := oneOffSpec(t, `oneOff: m1, restart: never, stop: {signal: SIGTERM}, onLoss: replace, containers: {app: {image: a}}`)
 	if fault != nil || !maps.Equal(got, want) {
 		t.Errorf("%v; the spec differs in %v", fault, api.Diff(want, got))
+	}
+}
+
+// After a rejected rollout, the app's pods have earlier values than the config.
+func TestAOneOffPodHasTheValuesOfItsModel(t *testing.T) {
+	c := kindtest.NewCluster()
+	c.All = append(c.All, &lifecycle.Object{Key: config.Key("shop", "c"), Fields: api.Fields{"spec.values.a": api.Str("rejected")}})
+	app := oneOffSpec(t, `containers: {app: {image: a, env: {A: "${config/c:a}"}}}`)
+	app[FieldPins] = api.List("config/c", "config/c:a@"+config.Version("working"))
+
+	spec, _, fault := OneOff{Spec: app, Container: "app", Holder: "m1"}.Fields()
+	got := derivePins(&lifecycle.Object{Key: api.Key{Kind: "Pod", Namespace: "shop", Name: "web-run-a"}, Fields: spec}, c)
+	if fault != nil || string(got) != app[FieldPins] {
+		t.Errorf("got the versions %s and %v, want %s", got, fault, app[FieldPins])
 	}
 }

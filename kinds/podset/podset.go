@@ -17,7 +17,8 @@ import (
 var table = pod.Kind().Table
 
 func inherited(path string, except []string) bool {
-	return api.Below(path, "spec") && !slices.ContainsFunc(append(except, api.ParentPath, pod.FieldOneOff), func(e string) bool {
+	except = append(except, api.ParentPath, pod.FieldOneOff, pod.FieldOneOffPins)
+	return api.Below(path, "spec") && !slices.ContainsFunc(except, func(e string) bool {
 		return path == e || api.Below(path, e)
 	})
 }

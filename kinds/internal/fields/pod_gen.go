@@ -66,6 +66,8 @@ func (v PodSpec) Sleep() time.Duration { return api.Fields(v).Duration("spec.sle
 func (v PodSpec) HasSleep() bool       { return api.Fields(v).Has("spec.sleep") }
 func (v PodSpec) OneOff() string       { return api.Fields(v).String("spec.oneOff") }
 func (v PodSpec) HasOneOff() bool      { return api.Fields(v).Has("spec.oneOff") }
+func (v PodSpec) OneOffPins() []string { return api.Fields(v).Strings("spec.oneOffPins") }
+func (v PodSpec) HasOneOffPins() bool  { return api.Fields(v).Has("spec.oneOffPins") }
 func (v PodSpec) Volumes() Map[PodSpecVolume] {
 	return Map[PodSpecVolume]{api.Fields(v), "spec.volumes", newPodSpecVolume}
 }
