@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"starling.dev/starling/api"
 )
 
 func TestHooksKeepTheirOrderAndSettings(t *testing.T) {
@@ -17,5 +19,36 @@ func TestHooksKeepTheirOrderAndSettings(t *testing.T) {
 		})
 	if omitted := fmt.Sprint(p.Omitted); len(p.Omitted) != 1 || !strings.Contains(omitted, "pre_stop.privileged") {
 		t.Errorf("it omits %s, want only pre_stop.privileged", omitted)
+	}
+}
+
+func TestHooksPutNoSecretIntoTheSpec(t *testing.T) {
+	const password = "a-very-long-password"
+	for hook, kept := range map[string]bool{
+		`{command: x, environment: {DB_PASSWORD: "${DB_PASSWORD}"}}`:   true,
+		`{command: x, environment: {PGPASSWORD: "${DB_PASSWORD}"}}`:    false,
+		`{command: x, environment: {A: "to ${DB_PASSWORD}"}}`:          false,
+		`{command: x, environment: {URL: "db://u:` + password + `@"}}`: false,
+		`{command: [x, "${OTHER_PASSWORD}"]}`:                          false,
+	} {
+		for _, environment := range [][]string{nil, {"DB_PASSWORD=" + password}} {
+			p, err := read(t, `a: {image: a, environment: {DB_PASSWORD: "${DB_PASSWORD}"}, post_start: [`+hook+`]}`,
+				Options{Environment: environment})
+			if err != nil {
+				t.Fatalf("%s with %v: %v", hook, environment, err)
+			}
+
+			spec := p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]
+			if spec.Has(app+"postStart.hook-01.command") != kept || (len(p.Omitted) == 0) != kept || strings.Contains(fmt.Sprint(spec), password) {
+				t.Errorf("%s with %v: got %v, omitting %v; want no password, and the hook kept: %t", hook, environment, spec, p.Omitted, kept)
+			}
+		}
+	}
+}
+
+func TestAHookBeforeTheStopIsOmittedWithoutAGracePeriod(t *testing.T) {
+	p := converts(t, `a: {image: a, stop_grace_period: 0s, pre_stop: [{command: flush}]}`, nil)
+	if omitted := fmt.Sprint(p.Omitted); !strings.Contains(omitted, "services.a.pre_stop: ") {
+		t.Errorf("it omits %s, want pre_stop", omitted)
 	}
 }
