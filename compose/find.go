@@ -30,7 +30,8 @@ func Find(dir string) (files []string) {
 }
 
 // In returns the options with the files of a directory's project: those that COMPOSE_FILE names, or else those of [Find], which may be
-// none. If the first file is in another directory, the .env of both count, as in Compose.
+// none. If the first file is in another directory, the .env of both count, as in Compose. An exported COMPOSE_FILE must not lead out of
+// another directory than the current one, since it may be meant for another project.
 func (o Options) In(dir string) (Options, error) {
 	p := newConversion(computer.Local())
 	own := p.envFiles(o, dir)
@@ -56,8 +57,22 @@ func (o Options) In(dir string) (Options, error) {
 		}
 		o.Files = append(o.Files, path)
 	}
+	if types.NewMapping(o.Environment)[consts.ComposeFilePath] != "" && !p.holds(dir, o.Files[0]) {
+		return o, fmt.Errorf("%s names %s, which is not in %s; unset the variable, or name no directory",
+			consts.ComposeFilePath, o.Files[0], dir)
+	}
 	if home := filepath.Dir(o.Files[0]); len(o.EnvFiles) == 0 && home != filepath.Clean(dir) {
 		o.EnvFiles = slices.Concat(p.envFiles(o, home), own)
 	}
 	return o, nil
+}
+
+// holds reports whether a file may belong to the project of a directory. For the current one, any file may, as in Compose.
+func (p *conversion) holds(dir, file string) bool {
+	abs := func(path string) string {
+		path, _ = p.computer.Abs(path) // without a current directory, Read fails
+		return path
+	}
+	below, err := filepath.Rel(abs(dir), abs(file))
+	return abs(dir) == abs(".") || (err == nil && filepath.IsLocal(below))
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -250,6 +251,23 @@ func TestAWrongSettingIsReportedWithItsLine(t *testing.T) {
 		got := said(t, "compose.yaml", "services:\n  web:\n    image: a\n    "+setting+"\n")
 		if !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnExportedComposeFileDoesNotLeadOutOfANamedDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"shop", "blog"} {
+		if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "compose.yaml"), nil, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	shop, _ := filepath.Abs("shop/compose.yaml")
+
+	for dir, follows := range map[string]bool{".": true, "shop": true, "blog": false} {
+		found, err := Options{Environment: []string{"COMPOSE_FILE=" + shop}}.In(dir)
+		if (err == nil) != follows {
+			t.Errorf("in %s, it finds %v, and the error is %v; want it to follow the variable: %t", dir, found.Files, err, follows)
 		}
 	}
 }
