@@ -45,6 +45,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	model, err := loader.LoadModelWithContext(ctx, details, func(l *loader.Options) {
 		options = l
 		l.Interpolate.Substitute = p.vars.substitute
+		l.Interpolate.TypeCastMapping = p.vars.markingCasts(l.Interpolate.TypeCastMapping)
 		l.Profiles, l.SkipResolveEnvironment, l.SkipResolveLabels = profiles, true, true
 		l.ResolvePaths = false // until markSources has seen them
 
@@ -83,6 +84,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	if err != nil {
 		return p.lines.locate(err)
 	}
+	p.vars.takeMarks(p.source)
 	return cmp.Or(restoreDependencies(p.source, dependencies), p.readServiceFiles())
 }
 
@@ -184,12 +186,13 @@ func (p *conversion) readServiceFiles() (err error) {
 func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEquals, error) {
 	own := s.Environment.Resolve(p.source.Environment.Resolve)
 	p.vars.passOn(own, p.source.Environment)
-	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Outer: func(name string) (string, bool) {
+	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Incomplete: map[string]bool{}}
+	r.Outer = func(name string) (string, bool) {
 		if text, ok := p.source.Environment[name]; ok {
 			return text, true
 		}
 		return value(own[name]), own[name] != nil
-	}}
+	}
 
 	for _, f := range s.EnvFiles {
 		read := r.Read
@@ -212,6 +215,11 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 		}
 	}
 
+	for name := range r.Incomplete {
+		if own[name] == nil {
+			p.vars.incomplete[s.Name+"."+name] = true
+		}
+	}
 	p.Notes = append(p.Notes, r.Warnings...)
 	return types.Mapping(r.Values).ToMappingWithEquals().OverrideBy(own), nil
 }

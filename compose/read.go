@@ -57,9 +57,10 @@ type Project struct {
 	// Services describes the selected services, by name.
 	Services map[string]Service
 
-	adoption Adoption
-	unbuilt  []string // images with a build that did not run
-	emptied  []string // see emptiedField
+	adoption   Adoption
+	unbuilt    []string // images with a build that did not run
+	emptied    []string // see emptiedField
+	incomplete []string // see incompleteField
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -130,7 +131,7 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 	p.vars = newVariables(p.Project, o.Ask, from.Home())
 	err := p.load(ctx, o)
 	if err == nil {
-		if err := p.adopt(ctx, o); err != nil {
+		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, o.Cluster)); err != nil {
 			return nil, err // it is no fault of the files
 		}
 		err = p.convert(o.Without)

@@ -22,7 +22,7 @@ const emptiedField = "spec.values.emptied"
 
 // storedVariables describes the values that earlier applies have left in the project's secret.
 type storedVariables struct {
-	names, emptied []string
+	names, emptied, incomplete []string
 }
 
 // storedIn returns a function that reads the stored variables once, and records a failure in v. It finds none in a nil cluster, and
@@ -54,8 +54,9 @@ func readStored(ctx context.Context, c Cluster, namespace string) (storedVariabl
 		return storedVariables{}, err
 	}
 	return storedVariables{
-		names:   api.Fields(values.GetFields()).Keys(secret.Values),
-		emptied: strings.Fields(api.Fields(list.GetFields()).String(emptiedField)),
+		names:      api.Fields(values.GetFields()).Keys(secret.Values),
+		emptied:    strings.Fields(api.Fields(list.GetFields()).String(emptiedField)),
+		incomplete: strings.Fields(api.Fields(list.GetFields()).String(incompleteField)),
 	}, nil
 }
 

@@ -72,6 +72,80 @@ func TestAStoredVariableFollowsItsLastValue(t *testing.T) {
 	}
 }
 
+// forgetOwnNames leaves the secret as version 0.3.0 wrote it: with whole values alone.
+func (c cluster) forgetOwnNames() {
+	maps.DeleteFunc(c[secret.Key("p", variablesSecret)], func(path, _ string) bool { return !strings.Contains(path, "a.V") })
+}
+
+func TestAValueThatIsStoredOnlyAsAWholeSurvives(t *testing.T) {
+	for _, c := range []struct{ environment, variable string }{
+		{`{V: "${URL}"}`, "URL=postgres://shop:hidden@db/shop"},
+		{`["V=postgres://shop:${WORD}@db/shop"]`, "WORD=hidden"},
+		{`{V_TOKEN: "Bearer ${STRIPE}"}`, "STRIPE=a-very-long-token"},
+		{`{V_TOKEN: "the long text before ${STRIPE}"}`, "STRIPE=x"},
+		{`{}, env_file: linked.env`, "WORD=hidden"},
+	} {
+		services, in := "a: {image: a, environment: "+c.environment+"}", cluster{}
+		want := in.apply(t, services, c.variable)
+		in.forgetOwnNames()
+		for range 2 {
+			if got := in.apply(t, services); got != want {
+				t.Errorf("%v: an apply without the variable gives %q, want %q", c, got, want)
+			}
+		}
+
+		name, value, _ := strings.Cut(c.variable, "=")
+		if got := in.apply(t, services, name+"="); strings.HasSuffix(got, value) || got == want {
+			t.Errorf("%v: %s= gives %q, want the variable emptied", c, name, got)
+		}
+	}
+}
+
+func TestAValueWhoseVariableWasNeverSetFollowsTheFiles(t *testing.T) {
+	c := cluster{}
+	for _, host := range []string{"one", "two", "three"} {
+		want := "postgres://shop:hidden@" + host
+		if got := c.apply(t, `a: {image: a, environment: {V: "`+want+`${OPTIONS}"}}`); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnEmptyValueBesideAMissingVariableIsApplied(t *testing.T) {
+	c := cluster{}
+	c.apply(t, `a: {image: a, environment: {V: "postgres://shop:hidden@db"}}`)
+	if got := c.apply(t, `a: {image: a, environment: {V: "", W: "${OTHER}"}}`); got != "" {
+		t.Errorf("got %q, want an empty value", got)
+	}
+}
+
+func TestAppliesWithAndWithoutTheVariablesDoNotRestartAServiceInTurn(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "${URL}"}}`
+	c, key := cluster{}, api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
+	c.apply(t, services, "URL=redis://u:first@db")
+	c.apply(t, services)
+	want := c[key].Clone()
+
+	for _, variable := range []string{"URL=redis://u:first@db", "", "URL=redis://u:second@db", ""} {
+		value := c.apply(t, services, strings.Fields(variable)...)
+		if !maps.Equal(c[key], want) || (variable != "" && variable != "URL="+value) {
+			t.Errorf("with %q, the value is %q and the spec %v; want the spec %v", variable, value, c[key], want)
+		}
+	}
+}
+
+func TestAnEmptiedPasswordStaysEmpty(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "${DB_PASSWORD}"}}`
+	c := cluster{}
+	c.apply(t, services, "DB_PASSWORD=a-very-long-password")
+	c.apply(t, services, "DB_PASSWORD=")
+	for range 2 {
+		if got := c.apply(t, services); got != "" {
+			t.Errorf("got %q, want an empty value", got)
+		}
+	}
+}
+
 func TestAStoredVariableIsNeitherAskedForNorEmptiedInACommand(t *testing.T) {
 	c := cluster{}
 	c.apply(t, `a: {image: a, environment: {V: "${A_TOKEN}"}}`, "A_TOKEN=a-very-long-token")

@@ -48,6 +48,10 @@ type variables struct {
 	given   map[string]string // for variables without a value: an answer, or a reference to a generated or stored value
 	kept    map[string]bool   // the variables without a value that get their stored one
 	used    map[string]string // the values of the other variables that the files name
+	// lacked means that a variable of the last substituted text is empty, because it is not set. incomplete holds such values of
+	// the services' environments, as SERVICE.NAME.
+	lacked     bool
+	incomplete map[string]bool
 	// ofIncludes holds the variables that are set for some included file.
 	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
@@ -63,7 +67,7 @@ type variables struct {
 
 func newVariables(project *Project, ask func(string) (string, error), home string) variables {
 	return variables{
-		project: project, ask: ask, home: home, absolute: map[string]bool{},
+		project: project, ask: ask, home: home, absolute: map[string]bool{}, incomplete: map[string]bool{},
 		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
@@ -98,6 +102,7 @@ func substitute(text string, lookUp template.Mapping) (string, error) {
 }
 
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
+	v.lacked = false
 	out, err := substitute(text, func(name string) (string, bool) {
 		value, ok := lookUp(name)
 		v.expanded += len(value)
@@ -126,6 +131,8 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			return "", false
 		}
 		value = v.supply(name)
+		_, answered := v.used[name]
+		v.lacked = v.lacked || (value == "" && !answered)
 		return value, value != ""
 	})
 	if source := absoluteSource(out, v.home); source != "" && !strings.Contains(text, "PWD") {
@@ -162,7 +169,7 @@ func (v *variables) collect(project *types.Project) {
 func (v *variables) supply(name string) string {
 	switch _, known := v.given[name]; {
 	case known || v.failed != nil:
-	case secretName().MatchString(name):
+	case secretName().MatchString(name) && !slices.Contains(v.stored().emptied, name):
 		v.given[name] = referenceTo(name)
 		if other, set := v.secrets[name]; set {
 			delete(v.secrets, name)
@@ -271,6 +278,12 @@ func (s *service) environment() {
 			}
 		}
 		s.out[at] = api.Str(text)
+	}
+
+	for name, text := range s.out.Map(app + "env") {
+		if at := s.in.Name + "." + name; s.vars.incomplete[at] && refersToWhole(text) {
+			s.incomplete = append(s.incomplete, at)
+		}
 	}
 }
 

@@ -38,6 +38,8 @@ type Reader struct {
 	Outer func(name string) (string, bool)
 	// Warnings lists the places where a value has lost a part, or gained a comment.
 	Warnings []string
+	// Incomplete gets the names of the values that lack a variable. It may be nil.
+	Incomplete map[string]bool
 
 	expanded int // bytes that variables have inserted
 }
@@ -167,7 +169,11 @@ func (r *Reader) evaluate(s statement, place string) error {
 
 	for name, value := range values {
 		r.Values[name] = strings.ReplaceAll(value, unset, "")
+		delete(r.Incomplete, name)
 		if strings.Contains(value, unset) {
+			if r.Incomplete != nil {
+				r.Incomplete[name] = true
+			}
 			r.warn(place, name, "a $ in it names a variable that is not set; if $ is meant as text, put the value in single quotes")
 		}
 		if s.keepsComment {
