@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/peer"
 )
 
@@ -158,4 +159,32 @@ func TestAnUpdateThatComesBackIsFollowedAgain(t *testing.T) {
 
 	f.build = 2
 	f.after(6, 2, []int{2})
+}
+
+func TestADeployWhoseAppIsStoppedBeforeItFailsHasNotWorked(t *testing.T) {
+	f := newFollowing(t, withoutJobs(built(0), "", ""))
+	f.runRounds(2)
+	f.ship(f.leader(), withoutJobs(built(1), "", ""))
+	f.round()
+	f.patch("worker", "lifecycle.target", api.TargetStopped)
+	f.runRounds(4)
+	if got := project.Outcomes(f.leader().core, f.revisions())[1].State; got == project.Worked {
+		t.Errorf("the outcome is %q, although the worker has hardly run", got)
+	}
+}
+
+func TestAnUndoneDeployEmptiesNoVariableOfTheNext(t *testing.T) {
+	inventory := func(values string) string {
+		return fmt.Sprintf("{kind: Config, name: %s, spec: {values: {%s}}}", config.Inventory, values)
+	}
+	f := newFollowing(t, migrated(built(0), "")+inventory("objects: old"))
+	f.runRounds(2)
+	f.broken = 1
+	f.ship(f.leader(), migrated(built(1), "")+inventory("objects: new, emptied: MAIL_TOKEN"))
+	f.after(3, 0, []int{0, 0})
+
+	o, _ := f.leader().core.Cluster(nil).Object(config.Key(api.DefaultNamespace, config.Inventory))
+	if o.Fields.Has(config.InventoryEmptied) || o.Fields.String("spec.values.objects") != "new" {
+		t.Errorf("the inventory is %v, want the new objects and no emptied variable", o.Fields)
+	}
 }

@@ -79,6 +79,7 @@ func (r Revision) Fail(c *peer.Core, reason string, goBack bool) (Change, *api.E
 			}
 			change.Edits = append(change.Edits, edit)
 		}
+		change.Edits = append(change.Edits, r.undoEmptied()...)
 	}
 
 	for _, p := range r.updatesOnTrial() {
@@ -101,8 +102,32 @@ func HasFailedUpdate(f api.Fields, revision uint64) bool {
 // undoable returns the parts that go back after a failure. The inventory of a Compose project lists the new objects too.
 func (r Revision) undoable() []Part {
 	return slices.DeleteFunc(slices.Clone(r.Parts), func(p Part) bool {
-		return !p.changesSpec() || p.creates() || volume.Is(p.Key) || p.Key == config.Key(p.Key.Namespace, config.Inventory)
+		return !p.changesSpec() || p.creates() || volume.Is(p.Key) || p.isInventory()
 	})
+}
+
+func (p Part) isInventory() bool { return p.Key == config.Key(p.Key.Namespace, config.Inventory) }
+
+// undoEmptied returns the edits that restore the inventories' lists of empty variables, so that later deploys don't empty these again.
+func (r Revision) undoEmptied() (edits []peer.Edit) {
+	for _, p := range r.Parts {
+		if !p.isInventory() || !slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return op.Path == config.InventoryEmptied }) {
+			continue
+		}
+		before, fault := rollback.Undo(p.Key, p.History, p.Rev)
+		if p.creates() || fault != nil {
+			continue
+		}
+
+		edit := p.patch()
+		if list, had := before.Fields[config.InventoryEmptied]; had {
+			edit.Fields[config.InventoryEmptied] = list
+		} else {
+			edit.Unset = []string{config.InventoryEmptied}
+		}
+		edits = append(edits, edit)
+	}
+	return edits
 }
 
 // undo returns the edit that undoes a part. That of an update leaves the later edits of other fields in place.

@@ -190,7 +190,7 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	if v.AtWork || v.Converged {
 		t.progress = now
 	}
-	if v.Held && v.Converged { // its trial has not begun
+	if v.Held && v.Converged { // so it grows stale while people hold it back
 		t.seen = now
 	}
 	if v.Failure != "" && t.failure == "" {
@@ -199,7 +199,7 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	}
 
 	switch {
-	case v.Proven && !(v.Held && (t.left || t.failure != "")):
+	case v.Proven && !t.hasDoubt(r, v):
 		return r.pass(), true
 	case t.left || t.failure == "" || now.Sub(t.failedAt) < headStart:
 		return change, false
@@ -207,6 +207,13 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	isFresh := t.seen.Sub(r.Time()) < stale && now.Sub(t.failedAt) < stale // the way back may have been refused until now
 	change, fault := r.Fail(c, t.failure, isFresh)
 	return change, fault == nil // the histories were just read, so they have all revisions
+}
+
+// hasDoubt reports whether a workload that people hold back may be one that fails. An update passes unless it was seen to fail, since
+// its trial holds up the next.
+func (t *trial) hasDoubt(r Revision, v Verdict) bool {
+	hasFailed := t.left || t.failure != ""
+	return (v.Held && hasFailed) || (v.Interrupted && len(r.updatesOnTrial()) == 0)
 }
 
 // Leads reports whether this machine is the first reachable voter, which updates deployments and follows trials.
