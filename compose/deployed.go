@@ -14,41 +14,37 @@ import (
 	"starling.dev/starling/api"
 )
 
-// incompleteField lists in the inventory the values, as SERVICE.NAME, that were stored although one of their variables was not set.
-// Later applies that lack a variable may replace these, since nothing is lost.
-const incompleteField = "spec.values.incomplete"
+// lacksMark stands between a value of a service's environment and the variables that it lacks, until the loader has merged the files.
+const lacksMark = "\x00lacks "
 
-// incompleteMark follows a value of a service's environment that lacks a variable, until the loader has merged the files.
-const incompleteMark = "\x00"
-
-// markingCasts returns the loader's casts, and those that add incompleteMark. The loader calls a cast right after the substitution.
+// markingCasts returns the loader's casts, and one that adds lacksMark. The loader calls a cast right after the substitution.
 func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tree.Path]interpolation.Cast {
 	casts = maps.Clone(casts)
 	casts[tree.NewPath("services", tree.PathMatchAll, "environment", tree.PathMatchAll)] = func(text string) (any, error) {
-		if v.lacked {
-			return text + incompleteMark, nil
+		if len(v.lastLacks) > 0 {
+			text += lacksMark + strings.Join(v.lastLacks, " ")
 		}
 		return text, nil
 	}
 	return casts
 }
 
-// takeMarks removes incompleteMark from the services, and records the values that had it.
+// takeMarks removes lacksMark from the services, and records the variables that follow it.
 func (v *variables) takeMarks(project *types.Project) {
 	for service, s := range project.AllServices() {
 		for name, given := range maps.Clone(s.Environment) {
-			if bare, marked := strings.CutSuffix(name, incompleteMark); marked { // an entry of a list, without a =
+			if bare, _, marked := strings.Cut(name, lacksMark); marked { // an entry of a list, without a =
 				delete(s.Environment, name)
 				s.Environment[bare] = given
-			} else if text, marked := strings.CutSuffix(value(given), incompleteMark); marked {
-				s.Environment[name], v.incomplete[service+"."+name] = &text, true
+			} else if text, lacks, marked := strings.Cut(value(given), lacksMark); marked {
+				s.Environment[name], v.lacks[service+"."+name] = &text, strings.Fields(lacks)
 			}
 		}
 	}
 }
 
-// followDeployed lets the services' variables keep their deployed references to the project's secret: if those give the same value, since
-// another reference would restart the service, and if the new value lacks a part that was stored only within the whole.
+// followDeployed compares the services' variables with the deployed ones that refer to the project's secret. One that lacks a variable,
+// and would lose a stored value with it, stays as deployed. So does one with an equal value, since another reference would restart it.
 func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 	if len(p.vars.stored().names) == 0 {
 		return nil
@@ -61,27 +57,22 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 		}
 
 		for name, old := range deployed {
-			given := s.Environment[name]
-			if given == nil || !reference.MatchString(old) {
-				continue
-			}
-			if p.vars.wouldLose(service+"."+name, old) {
-				p.note("services.%s.environment.%s lacks a variable, and so keeps its stored value as a whole", service, name)
-				delete(p.vars.incomplete, service+"."+name)
-			} else if !p.vars.resolvesTo(old, *given) {
-				continue
-			}
-
-			s.Environment[name] = &old
-			for _, m := range reference.FindAllStringSubmatch(old, -1) {
-				p.vars.kept[m[1]] = true
+			at, text := service+"."+name, value(s.Environment[name])
+			if lacks := p.vars.newlyMissing(p.vars.lacks[at]); len(lacks) > 0 && p.vars.loses(old, text) {
+				p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
+					service, name, lacks[0])
+				s.Environment[name] = &old
+				p.vars.keepAll(append(lacks, referredTo(old)...))
+			} else if old != text && p.vars.resolve(old) == text {
+				p.vars.deployed[at] = old
 			}
 		}
 	}
 	return nil
 }
 
-// deployedEnvironment returns the variables that a service's container has in the cluster.
+// deployedEnvironment returns the variables that a service's container has in the cluster. For a service that is not deployed, it
+// returns references to the values that were stored under its name.
 func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types.ServiceConfig) (map[string]string, error) {
 	host, at := p.hostOf(s).Name, app+"env"
 	if host != s.Name {
@@ -94,23 +85,46 @@ func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types
 			return api.Fields(old.GetFields()).Map(at), err
 		}
 	}
-	return nil, nil
+
+	left := map[string]string{}
+	for _, stored := range p.vars.stored().names {
+		if name, isOwn := strings.CutPrefix(stored, s.Name+"."); isOwn {
+			left[name] = referenceTo(stored)
+		}
+	}
+	return left, nil
 }
 
-// wouldLose reports whether an incomplete value would replace a complete one that was stored as a whole.
-func (v *variables) wouldLose(at, deployed string) bool {
-	return v.incomplete[at] && refersToWhole(deployed) && !slices.Contains(v.stored().incomplete, at)
+// newlyMissing returns those of some missing variables that were not empty in the last apply too.
+func (v *variables) newlyMissing(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(v.stored().emptied, name) })
 }
 
-// refersToWhole reports whether a text refers to a value that is stored as SERVICE.NAME.
-func refersToWhole(text string) bool {
-	return slices.ContainsFunc(reference.FindAllStringSubmatch(text, -1), func(m []string) bool { return strings.Contains(m[1], ".") })
+func (v *variables) keepAll(names []string) {
+	for _, name := range names {
+		v.kept[name] = true
+	}
 }
 
-// resolvesTo reports whether a text becomes want, once the variables that are set replace its references.
-func (v *variables) resolvesTo(text, want string) bool {
-	return want == reference.ReplaceAllStringFunc(text, func(ref string) string {
-		name := reference.FindStringSubmatch(ref)[1]
+// loses reports whether a new text lacks a stored value that the deployed one refers to.
+func (v *variables) loses(deployed, text string) bool {
+	return slices.ContainsFunc(reference.FindAllString(deployed, -1), func(ref string) bool {
+		return !strings.Contains(text, ref) && !strings.Contains(text, v.resolve(ref))
+	})
+}
+
+// referredTo returns the names of the stored values that a text refers to.
+func referredTo(text string) (names []string) {
+	for _, m := range reference.FindAllStringSubmatch(text, -1) {
+		names = append(names, m[1])
+	}
+	return names
+}
+
+// resolve replaces the references to the variables that are set with their values.
+func (v *variables) resolve(text string) string {
+	return reference.ReplaceAllStringFunc(text, func(ref string) string {
+		name := referredTo(ref)[0]
 		if v.used[name] == "" || v.ofIncludes[name] {
 			return ref
 		}

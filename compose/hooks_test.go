@@ -29,7 +29,7 @@ func TestHooksPutNoSecretIntoTheSpec(t *testing.T) {
 		`{command: x, environment: {PGPASSWORD: "${DB_PASSWORD}"}}`:    false,
 		`{command: x, environment: {A: "to ${DB_PASSWORD}"}}`:          false,
 		`{command: x, environment: {URL: "db://u:` + password + `@"}}`: false,
-		`{command: [x, "${OTHER_PASSWORD}"]}`:                          false,
+		`{command: [x, "${DB_PASSWORD}"]}`:                             false,
 	} {
 		for _, environment := range [][]string{nil, {"DB_PASSWORD=" + password}} {
 			p, err := read(t, `a: {image: a, environment: {DB_PASSWORD: "${DB_PASSWORD}"}, post_start: [`+hook+`]}`,
@@ -46,9 +46,15 @@ func TestHooksPutNoSecretIntoTheSpec(t *testing.T) {
 	}
 }
 
-func TestAHookBeforeTheStopIsOmittedWithoutAGracePeriod(t *testing.T) {
-	p := converts(t, `a: {image: a, stop_grace_period: 0s, pre_stop: [{command: flush}]}`, nil)
-	if omitted := fmt.Sprint(p.Omitted); !strings.Contains(omitted, "services.a.pre_stop: ") {
-		t.Errorf("it omits %s, want pre_stop", omitted)
+func TestHooksThatAPeerWouldRefuseAreOmitted(t *testing.T) {
+	for _, settings := range []string{
+		`stop_grace_period: 0s, pre_stop: [{command: flush}]`,
+		`pre_stop: [{command: flush, working_dir: relative}]`,
+		`pre_stop: [{command: ` + strings.Repeat("x", 5000) + `}]`,
+	} {
+		p := converts(t, `a: {image: a, `+settings+`}`, nil)
+		if omitted := fmt.Sprint(p.Omitted); !strings.Contains(omitted, "services.a.pre_stop: ") {
+			t.Errorf("%.50s: it omits %s, want pre_stop", settings, omitted)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -149,13 +150,14 @@ func (p *conversion) shown(path string) string {
 
 // readVariables returns the outer variables, and those of the files that they lack.
 func (p *conversion) readVariables(outer types.Mapping, files []string) (types.Mapping, error) {
-	r := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer.Resolve}
+	r := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer.Resolve, Lacks: p.vars.lacks}
 	for _, path := range files {
 		if err := r.Read(path, p.shown(path)); err != nil {
 			return nil, err
 		}
 	}
 
+	maps.DeleteFunc(r.Lacks, func(name string, _ []string) bool { return outer[name] != "" })
 	p.Notes = append(p.Notes, r.Warnings...)
 	return outer.Clone().Merge(r.Values), nil
 }
@@ -185,8 +187,8 @@ func (p *conversion) readServiceFiles() (err error) {
 // environmentOf returns the variables of a service, and those of its files that it lacks.
 func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEquals, error) {
 	own := s.Environment.Resolve(p.source.Environment.Resolve)
-	p.vars.passOn(own, p.source.Environment)
-	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Incomplete: map[string]bool{}}
+	p.vars.passOn(s.Name, own, p.source.Environment)
+	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Lacks: map[string][]string{}}
 	r.Outer = func(name string) (string, bool) {
 		if text, ok := p.source.Environment[name]; ok {
 			return text, true
@@ -215,9 +217,9 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 		}
 	}
 
-	for name := range r.Incomplete {
-		if own[name] == nil {
-			p.vars.incomplete[s.Name+"."+name] = true
+	for name, lacks := range r.Lacks {
+		if _, isOwn := own[name]; !isOwn {
+			p.vars.lacks[s.Name+"."+name] = lacks
 		}
 	}
 	p.Notes = append(p.Notes, r.Warnings...)

@@ -81,10 +81,8 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
-	for field, names := range map[string][]string{emptiedField: p.emptied, incompleteField: p.incomplete} {
-		if len(names) > 0 {
-			p.Objects[own][field] = api.Str(strings.Join(unique(names), " "))
-		}
+	if len(p.emptied) > 0 {
+		p.Objects[own][config.InventoryEmptied] = api.Str(strings.Join(unique(p.emptied), " "))
 	}
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c)); err != nil {
 		return nil, err

@@ -57,10 +57,9 @@ type Project struct {
 	// Services describes the selected services, by name.
 	Services map[string]Service
 
-	adoption   Adoption
-	unbuilt    []string // images with a build that did not run
-	emptied    []string // see emptiedField
-	incomplete []string // see incompleteField
+	adoption Adoption
+	unbuilt  []string // images with a build that did not run
+	emptied  []string // see config.InventoryEmptied
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -230,6 +229,7 @@ func (p *conversion) convert(without []string) error {
 		p.store(name, value)
 	}
 	p.storeUsed()
+	p.recordEmptied()
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
 	}

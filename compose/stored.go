@@ -16,13 +16,9 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// emptiedField lists in the inventory the stored variables that were last given as NAME=. Their values stay in the secret, since the
-// specs of earlier revisions refer to them.
-const emptiedField = "spec.values.emptied"
-
 // storedVariables describes the values that earlier applies have left in the project's secret.
 type storedVariables struct {
-	names, emptied, incomplete []string
+	names, emptied []string
 }
 
 // storedIn returns a function that reads the stored variables once, and records a failure in v. It finds none in a nil cluster, and
@@ -54,9 +50,8 @@ func readStored(ctx context.Context, c Cluster, namespace string) (storedVariabl
 		return storedVariables{}, err
 	}
 	return storedVariables{
-		names:      api.Fields(values.GetFields()).Keys(secret.Values),
-		emptied:    strings.Fields(api.Fields(list.GetFields()).String(emptiedField)),
-		incomplete: strings.Fields(api.Fields(list.GetFields()).String(incompleteField)),
+		names:   api.Fields(values.GetFields()).Keys(secret.Values),
+		emptied: strings.Fields(api.Fields(list.GetFields()).String(config.InventoryEmptied)),
 	}, nil
 }
 
@@ -76,18 +71,20 @@ func (v *variables) keep(name string) string {
 }
 
 // passOn records the variables that a service passes on under their own names, and gives the missing ones their stored values.
-func (v *variables) passOn(env types.MappingWithEquals, outer types.Mapping) {
+func (v *variables) passOn(service string, env types.MappingWithEquals, outer types.Mapping) {
 	for name, given := range env {
 		if text, set := outer[name]; set && text == value(given) {
 			v.used[name] = text
 		} else if given == nil && v.survives(name) {
 			env[name] = new(v.keep(name))
+		} else if given == nil {
+			v.lacks[service+"."+name] = []string{name}
 		}
 	}
 }
 
 // storeUsed stores the variables that have reached the secret as a part of a service's value under their own names too, where a later
-// apply looks for them. It also records the stored variables that are empty now.
+// apply looks for them.
 func (p *conversion) storeUsed() {
 	written := p.Objects[secret.Key(p.Namespace, variablesSecret)].Map(secret.Values)
 	stored := p.vars.stored()
@@ -101,10 +98,21 @@ func (p *conversion) storeUsed() {
 			p.store(name, value)
 		}
 	}
+}
 
-	for _, name := range stored.names {
-		value, set := p.vars.used[name]
-		if (set && value == "") || (!set && slices.Contains(stored.emptied, name)) {
+// recordEmptied lists the variables that are empty now, for a project that has stored values.
+func (p *conversion) recordEmptied() {
+	stored := p.vars.stored()
+	if len(stored.names) == 0 && p.Objects[secret.Key(p.Namespace, variablesSecret)] == nil {
+		return
+	}
+
+	names := slices.AppendSeq(slices.Clone(stored.emptied), maps.Keys(p.vars.used))
+	for _, lacks := range p.vars.lacks {
+		names = append(names, lacks...)
+	}
+	for _, name := range names {
+		if p.vars.used[name] == "" && !p.vars.kept[name] {
 			p.emptied = append(p.emptied, name)
 		}
 	}

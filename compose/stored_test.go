@@ -2,6 +2,8 @@ package compose
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -84,6 +86,7 @@ func TestAValueThatIsStoredOnlyAsAWholeSurvives(t *testing.T) {
 		{`{V_TOKEN: "Bearer ${STRIPE}"}`, "STRIPE=a-very-long-token"},
 		{`{V_TOKEN: "the long text before ${STRIPE}"}`, "STRIPE=x"},
 		{`{}, env_file: linked.env`, "WORD=hidden"},
+		{`[V_TOKEN]`, "V_TOKEN=a-very-long-token"},
 	} {
 		services, in := "a: {image: a, environment: "+c.environment+"}", cluster{}
 		want := in.apply(t, services, c.variable)
@@ -134,15 +137,60 @@ func TestAppliesWithAndWithoutTheVariablesDoNotRestartAServiceInTurn(t *testing.
 	}
 }
 
-func TestAnEmptiedPasswordStaysEmpty(t *testing.T) {
-	const services = `a: {image: a, environment: {V: "${DB_PASSWORD}"}}`
-	c := cluster{}
-	c.apply(t, services, "DB_PASSWORD=a-very-long-password")
-	c.apply(t, services, "DB_PASSWORD=")
-	for range 2 {
-		if got := c.apply(t, services); got != "" {
-			t.Errorf("got %q, want an empty value", got)
+func TestAMissingVariableTakesNoStoredValueOutOfAnotherValue(t *testing.T) {
+	const password = "WORD_PASSWORD=a-very-long-password"
+	for _, c := range []struct{ services, variable string }{
+		{`a: {image: a, environment: {V_TOKEN: "Bearer ${STRIPE}${SUFFIX}"}}`, "STRIPE=a-very-long-token"},
+		{`a: {image: a, env_file: password.env}, db: {image: a, environment: {A: "${WORD_PASSWORD}"}}`, password},
+	} {
+		in := cluster{}
+		first, _ := in.plan(t, c.services, Options{Cluster: in, Environment: []string{c.variable}})
+		maps.Copy(in, first.Objects)
+
+		second, _ := in.plan(t, c.services, Options{Cluster: in})
+		if key := (api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}); !maps.Equal(second.Objects[key], first.Objects[key]) {
+			t.Errorf("%v: the spec becomes %v, want %v", c, second.Objects[key], first.Objects[key])
 		}
+		if written := second.Objects[secret.Key("p", variablesSecret)].Keys(secret.Values); len(written) > 0 {
+			t.Errorf("%v: it overwrites %v", c, written)
+		}
+	}
+}
+
+func TestAVariableOfDotEnvThatLacksAPartKeepsItsStoredValue(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "vars.env")
+	if err := os.WriteFile(file, []byte("URL=postgres://shop:${WORD}@db"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	const services = `a: {image: a, environment: {V: "${URL}"}}`
+	c := cluster{}
+	first, _ := c.plan(t, services, Options{Cluster: c, EnvFiles: []string{file}, Environment: []string{"WORD=hidden"}})
+	maps.Copy(c, first.Objects)
+	second, _ := c.plan(t, services, Options{Cluster: c, EnvFiles: []string{file}})
+	if got := second.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app + "env.V"); got != referenceTo("URL") {
+		t.Errorf("got %q, want the stored value", got)
+	}
+}
+
+func TestTheStoredValueOfADeletedServiceIsNotOverwritten(t *testing.T) {
+	const services = `a: {image: a, environment: {V_TOKEN: "Bearer ${STRIPE}"}}`
+	c := cluster{}
+	want := c.apply(t, services, "STRIPE=a-very-long-token")
+	maps.DeleteFunc(c, func(key api.Key, _ api.Fields) bool { return !secret.Is(key) })
+	if got := c.apply(t, services); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAVariableThatKeepsItsReferenceIsStillConcealedElsewhere(t *testing.T) {
+	const variable = "STRIPE=a-very-long-token"
+	c := cluster{}
+	c.apply(t, `a: {image: a, environment: {V_TOKEN: "${STRIPE}"}}`, variable)
+	c.apply(t, `a: {image: a, environment: {V_TOKEN: "${STRIPE}"}}`)
+	c.apply(t, `a: {image: a, environment: {V_TOKEN: "${STRIPE}", V: "https://x/?k=${STRIPE}"}}`, variable)
+	if got := c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app + "env.V"); !reference.MatchString(got) {
+		t.Errorf("the spec has %q, want a reference", got)
 	}
 }
 

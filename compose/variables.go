@@ -48,10 +48,12 @@ type variables struct {
 	given   map[string]string // for variables without a value: an answer, or a reference to a generated or stored value
 	kept    map[string]bool   // the variables without a value that get their stored one
 	used    map[string]string // the values of the other variables that the files name
-	// lacked means that a variable of the last substituted text is empty, because it is not set. incomplete holds such values of
-	// the services' environments, as SERVICE.NAME.
-	lacked     bool
-	incomplete map[string]bool
+	// lacks has the variables that are not set, and so are missing from a value: by the name of a variable of .env, or by SERVICE.NAME
+	// for a service's environment. lastLacks has those of the text that was substituted last.
+	lacks     map[string][]string
+	lastLacks []string
+	// deployed has by SERVICE.NAME the deployed texts that give the same value as the files.
+	deployed map[string]string
 	// ofIncludes holds the variables that are set for some included file.
 	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
@@ -67,7 +69,7 @@ type variables struct {
 
 func newVariables(project *Project, ask func(string) (string, error), home string) variables {
 	return variables{
-		project: project, ask: ask, home: home, absolute: map[string]bool{}, incomplete: map[string]bool{},
+		project: project, ask: ask, home: home, absolute: map[string]bool{}, lacks: map[string][]string{}, deployed: map[string]string{},
 		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
@@ -102,7 +104,7 @@ func substitute(text string, lookUp template.Mapping) (string, error) {
 }
 
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
-	v.lacked = false
+	v.lastLacks = nil
 	out, err := substitute(text, func(name string) (string, bool) {
 		value, ok := lookUp(name)
 		v.expanded += len(value)
@@ -110,6 +112,12 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			v.failed = fmt.Errorf("the variables expand to more than %d MiB; mount large values as files", envfile.MaxExpanded>>20)
 			return "", true
 		}
+
+		if lacks := v.newlyMissing(v.lacks[name]); len(lacks) > 0 && v.survives(name) {
+			v.keepAll(lacks)
+			return v.keep(name), true
+		}
+		v.lastLacks = append(v.lastLacks, v.lacks[name]...)
 
 		if ok {
 			v.used[name] = value
@@ -131,8 +139,9 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			return "", false
 		}
 		value = v.supply(name)
-		_, answered := v.used[name]
-		v.lacked = v.lacked || (value == "" && !answered)
+		if _, answered := v.used[name]; value == "" && !answered {
+			v.lastLacks = append(v.lastLacks, name)
+		}
 		return value, value != ""
 	})
 	if source := absoluteSource(out, v.home); source != "" && !strings.Contains(text, "PWD") {
@@ -169,7 +178,7 @@ func (v *variables) collect(project *types.Project) {
 func (v *variables) supply(name string) string {
 	switch _, known := v.given[name]; {
 	case known || v.failed != nil:
-	case secretName().MatchString(name) && !slices.Contains(v.stored().emptied, name):
+	case secretName().MatchString(name):
 		v.given[name] = referenceTo(name)
 		if other, set := v.secrets[name]; set {
 			delete(v.secrets, name)
@@ -280,9 +289,9 @@ func (s *service) environment() {
 		s.out[at] = api.Str(text)
 	}
 
-	for name, text := range s.out.Map(app + "env") {
-		if at := s.in.Name + "." + name; s.vars.incomplete[at] && refersToWhole(text) {
-			s.incomplete = append(s.incomplete, at)
+	for _, name := range s.out.Keys(app + "env") {
+		if old, isSame := s.vars.deployed[s.in.Name+"."+name]; isSame {
+			s.out[api.Child(app+"env", name)] = api.Str(old)
 		}
 	}
 }

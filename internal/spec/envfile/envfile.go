@@ -38,8 +38,8 @@ type Reader struct {
 	Outer func(name string) (string, bool)
 	// Warnings lists the places where a value has lost a part, or gained a comment.
 	Warnings []string
-	// Incomplete gets the names of the values that lack a variable. It may be nil.
-	Incomplete map[string]bool
+	// Lacks gets the variables that are missing from each value. Only ${NAME} counts, since $NAME may be a part of a password. It may be nil.
+	Lacks map[string][]string
 
 	expanded int // bytes that variables have inserted
 }
@@ -169,11 +169,9 @@ func (r *Reader) evaluate(s statement, place string) error {
 
 	for name, value := range values {
 		r.Values[name] = strings.ReplaceAll(value, unset, "")
-		delete(r.Incomplete, name)
+		delete(r.Lacks, name)
 		if strings.Contains(value, unset) {
-			if r.Incomplete != nil {
-				r.Incomplete[name] = true
-			}
+			r.recordLacks(name, s.text)
 			r.warn(place, name, "a $ in it names a variable that is not set; if $ is meant as text, put the value in single quotes")
 		}
 		if s.keepsComment {
@@ -185,6 +183,17 @@ func (r *Reader) evaluate(s statement, place string) error {
 		}
 	}
 	return nil
+}
+
+// withBraces matches a reference that has braces and no default.
+var withBraces = regexp.MustCompile(`\$\{(\w+)\}`)
+
+func (r *Reader) recordLacks(name, text string) {
+	for _, match := range withBraces.FindAllStringSubmatch(text, -1) {
+		if _, isSet := r.lookUp(match[1]); !isSet && r.Lacks != nil {
+			r.Lacks[name] = append(r.Lacks[name], match[1])
+		}
+	}
 }
 
 func (r *Reader) warn(place, name, reason string) {
