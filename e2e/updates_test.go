@@ -195,7 +195,8 @@ func TestDeploymentsFollowTheirTags(t *testing.T) {
 	alert := hook.await(t, "alert/ops", "deployment/shop:UpdatesPaused", "firing")
 	c.must(t, 2, append(strings.Fields(alert.Command)[1:], "--yes")...)
 	hasRow("(1,Ada)")
-	if asked := f.reset(true); asked["HEAD limited"] != 1 || asked["GET report"] > 0 {
+	const comparison = 4 // the manifests and configurations of two images, once, and no layer
+	if asked := f.reset(true); asked["HEAD limited"] != 1 || asked["GET report"] > comparison {
 		t.Errorf("the registry got %v", asked)
 	}
 	if again := c.apply(t, 2, "alice", followers(true)).String(); strings.Contains(again, " changed") {
