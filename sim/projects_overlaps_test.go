@@ -25,6 +25,10 @@ func (f *following) wantObstacle(want string) {
 	}
 }
 
+func (f *following) recordedOutcome(revision int) string {
+	return project.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome
+}
+
 func TestAStopHidesNoRunOfAnImage(t *testing.T) {
 	f := newFollowing(t, withoutJobs(built(0), withVolume, mountsData))
 	f.runRounds(2)
@@ -168,7 +172,7 @@ func TestADeployWhoseAppIsStoppedBeforeItFailsHasNotWorked(t *testing.T) {
 	f.round()
 	f.patch("worker", "lifecycle.target", api.TargetStopped)
 	f.runRounds(4)
-	if got := project.Outcomes(f.leader().core, f.revisions())[1].State; got == project.Worked {
+	if got := f.recordedOutcome(1); got == project.Worked {
 		t.Errorf("the outcome is %q, although the worker has hardly run", got)
 	}
 }
@@ -186,5 +190,15 @@ func TestAnUndoneDeployEmptiesNoVariableOfTheNext(t *testing.T) {
 	o, _ := f.leader().core.Cluster(nil).Object(config.Key(api.DefaultNamespace, config.Inventory))
 	if o.Fields.Has(config.InventoryEmptied) || o.Fields.String("spec.values.objects") != "new" {
 		t.Errorf("the inventory is %v, want the new objects and no emptied variable", o.Fields)
+	}
+}
+
+func TestAnAppWithoutReplicasHoldsUpNoTrial(t *testing.T) {
+	f := newFollowing(t, withoutJobs(built(0), "replicas: 0,", ""))
+	f.runRounds(2)
+	f.ship(f.leader(), withoutJobs(built(1), "replicas: 0,", ""))
+	f.runRounds(3)
+	if got := f.recordedOutcome(1); got != project.Worked {
+		t.Errorf("the recorded outcome is %q, want %q", got, project.Worked)
 	}
 }

@@ -29,7 +29,7 @@ type Verdict struct {
 	// Converged means that all workloads run it, except those that people hold back. Proven means that some have, for long enough.
 	Converged, Proven bool
 	// Held means that people hold back some workload, which may be the one that fails.
-	// Interrupted means that such a workload runs the revision in part, or has run it.
+	// Interrupted means that such a workload runs the revision in part, or was held back after it.
 	Held, Interrupted bool
 	// AtWork means that the rollout makes progress.
 	AtWork bool
@@ -51,7 +51,7 @@ func (r Revision) Judge(c *peer.Core, p Patience) Verdict {
 		case reason != "":
 			v.Converged, v.Failure = false, cmp.Or(v.Failure, failure(w, reason))
 		case w.isIdle():
-			v.Held, v.Interrupted = true, v.Interrupted || w.mayHaveRun()
+			v.Held, v.Interrupted = true, v.Interrupted || w.isInterrupted(r)
 		case w.Eval.Verdict == lifecycle.Converged:
 			steady, tried = latest(steady, w.steadySince()), true
 		default:

@@ -87,6 +87,12 @@ func (w workload) isIdle() bool {
 	return isHeld || isEmpty || w.Eval.Goal != api.TargetReady
 }
 
+// isInterrupted reports whether an idle workload still has pods to roll out, or has been changed since a revision.
+func (w workload) isInterrupted(r Revision) bool {
+	isLater := func(rev crdt.Rev) bool { return rev.Refused == "" && rev.Stamp > r.stamp() }
+	return (len(w.pods) > 0 && w.Eval.Goal == api.TargetReady) || slices.ContainsFunc(w.Folded.Revs(), isLater)
+}
+
 // finalFailure returns the failure that nothing retries, or "".
 func (w workload) finalFailure() string {
 	for _, s := range w.Eval.Steps {
