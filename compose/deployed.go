@@ -17,7 +17,8 @@ import (
 // lacksMark stands between a value of a service's environment and the variables that it lacks, until the loader has merged the files.
 const lacksMark = "\x00lacks "
 
-// markingCasts returns the loader's casts, and one that adds lacksMark. The loader calls a cast right after the substitution.
+// markingCasts returns the loader's casts, one that adds lacksMark, and one that gives the commands of hooks a reference for their
+// secrets, as if those were not set. The loader calls a cast right after the substitution.
 func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tree.Path]interpolation.Cast {
 	casts = maps.Clone(casts)
 	casts[tree.NewPath("services", tree.PathMatchAll, "environment", tree.PathMatchAll)] = func(text string) (any, error) {
@@ -25,6 +26,17 @@ func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tre
 			text += lacksMark + strings.Join(v.lastLacks, " ")
 		}
 		return text, nil
+	}
+
+	inCommand := func(text string) (any, error) {
+		if v.lastSecret != "" {
+			text = referenceTo(v.lastSecret)
+		}
+		return text, nil
+	}
+	for _, moment := range []string{"post_start", "pre_stop"} {
+		command := tree.NewPath("services", tree.PathMatchAll, moment, tree.PathMatchList, "command")
+		casts[command], casts[command.Next(tree.PathMatchList)] = inCommand, inCommand
 	}
 	return casts
 }

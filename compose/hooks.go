@@ -82,6 +82,7 @@ func (s *service) ownVariables(h types.ServiceHook) map[string]string {
 // needsSecret reports whether the spec of a hook would hold a secret in clear text, or refer to one.
 func (s *service) needsSecret(h types.ServiceHook) bool {
 	own, texts := api.Fields{}, slices.Clone(h.Command)
+	own[app+"env.command"] = api.Str(strings.Join(h.Command, " "))
 	for name, text := range s.ownVariables(h) {
 		own[api.Child(app+"env", name)], texts = api.Str(text), append(texts, text)
 	}

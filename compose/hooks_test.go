@@ -58,3 +58,16 @@ func TestHooksThatAPeerWouldRefuseAreOmitted(t *testing.T) {
 		}
 	}
 }
+
+func TestAHookWithAPasswordInItsCommandIsOmitted(t *testing.T) {
+	for _, command := range []string{`[psql, "${URL}"]`, `[mysql, "-p${DB_PASSWORD}"]`, `"mysql -p${DB_PASSWORD} shop"`} {
+		p, err := read(t, `a: {image: a, post_start: [{command: `+command+`}]}`,
+			Options{Environment: []string{"URL=postgres://shop:hidden@db", "DB_PASSWORD=hidden"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if spec := p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]; strings.Contains(fmt.Sprint(spec), "hidden") {
+			t.Errorf("%s: the spec is %v", command, spec)
+		}
+	}
+}

@@ -205,12 +205,15 @@ func (c *inspection) include(settings map[string]any, dir string, variables type
 	if len(envFiles) == 0 {
 		envFiles = defaultEnvFile(c.computer, home)
 	}
-	variables, err := c.readVariables(variables, envFiles)
+	outer := variables
+	variables, err := c.readVariables(outer, envFiles)
 	if err != nil {
 		return err
 	}
 	for name := range variables {
-		c.vars.ofIncludes[name] = true
+		if _, inherited := outer[name]; !inherited {
+			c.vars.ofIncludes[name] = true
+		}
 	}
 
 	for _, path := range files {

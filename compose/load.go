@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -150,14 +149,18 @@ func (p *conversion) shown(path string) string {
 
 // readVariables returns the outer variables, and those of the files that they lack.
 func (p *conversion) readVariables(outer types.Mapping, files []string) (types.Mapping, error) {
-	r := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer.Resolve, Lacks: p.vars.lacks}
+	r := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer.Resolve, Lacks: map[string][]string{}}
 	for _, path := range files {
 		if err := r.Read(path, p.shown(path)); err != nil {
 			return nil, err
 		}
 	}
 
-	maps.DeleteFunc(r.Lacks, func(name string, _ []string) bool { return outer[name] != "" })
+	for name, lacks := range r.Lacks {
+		if _, overridden := outer[name]; !overridden {
+			p.vars.lacks[name] = lacks
+		}
+	}
 	p.Notes = append(p.Notes, r.Warnings...)
 	return outer.Clone().Merge(r.Values), nil
 }

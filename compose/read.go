@@ -127,7 +127,7 @@ func Read(ctx context.Context, o Options) (*Project, error) {
 func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, error) {
 	p := newConversion(from)
 	p.building, p.beside = o.Build != nil, o.Beside
-	p.vars = newVariables(p.Project, o.Ask, from.Home())
+	p.vars.ask = o.Ask
 	err := p.load(ctx, o)
 	if err == nil {
 		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, o.Cluster)); err != nil {
@@ -184,6 +184,7 @@ func newConversion(from computer.Access) *conversion {
 	}
 	return &conversion{
 		Project: project, computer: from, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
+		vars: newVariables(project, from.Home()),
 	}
 }
 

@@ -36,7 +36,7 @@ func mountedFrom(t *testing.T, windows bool, mounts string) (*conversion, error)
 	}
 
 	p := newConversion(computer.Local())
-	p.vars = newVariables(p.Project, nil, "")
+	p.vars = newVariables(p.Project, "")
 	if err := p.load(t.Context(), Options{Files: []string{"C:/p/compose.yaml"}, Environment: []string{"PWD=" + top + "/C:/p"}}); err != nil {
 		t.Fatal(err)
 	}

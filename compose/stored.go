@@ -107,7 +107,12 @@ func (p *conversion) recordEmptied() {
 		return
 	}
 
-	names := slices.AppendSeq(slices.Clone(stored.emptied), maps.Keys(p.vars.used))
+	names := slices.Collect(maps.Keys(p.vars.used))
+	for _, name := range stored.emptied {
+		if slices.Contains(stored.names, name) && p.source.Environment[name] == "" {
+			names = append(names, name)
+		}
+	}
 	for _, lacks := range p.vars.lacks {
 		names = append(names, lacks...)
 	}

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -123,7 +125,7 @@ func TestAnEmptyValueBesideAMissingVariableIsApplied(t *testing.T) {
 }
 
 func TestAppliesWithAndWithoutTheVariablesDoNotRestartAServiceInTurn(t *testing.T) {
-	const services = `a: {image: a, environment: {V: "${URL}"}}`
+	const services = `a: {image: a, environment: {V: "${URL}"}}}` + "\ninclude: [{path: one.yaml, env_file: one.env}]\nvolumes: {"
 	c, key := cluster{}, api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
 	c.apply(t, services, "URL=redis://u:first@db")
 	c.apply(t, services)
@@ -191,6 +193,24 @@ func TestAVariableThatKeepsItsReferenceIsStillConcealedElsewhere(t *testing.T) {
 	c.apply(t, `a: {image: a, environment: {V_TOKEN: "${STRIPE}", V: "https://x/?k=${STRIPE}"}}`, variable)
 	if got := c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app + "env.V"); !reference.MatchString(got) {
 		t.Errorf("the spec has %q, want a reference", got)
+	}
+}
+
+func TestAVariableThatWasForgottenOnceIsKeptLater(t *testing.T) {
+	const services = `a: {image: a, env_file: linked.env, environment: {A: "${A_TOKEN}"}}`
+	c := cluster{}
+	c.apply(t, services, "A_TOKEN=a-very-long-token")
+	want := c.apply(t, services, "WORD=hidden")
+	if got := c.apply(t, services); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheInventoryGetsNoPartOfAPassword(t *testing.T) {
+	c := cluster{}
+	c.apply(t, `a: {image: a, environment: {V_TOKEN: "ab$Tr0ub4dor"}}`)
+	if got := fmt.Sprint(c[config.Key("p", inventory)]); strings.Contains(got, "Tr0ub4dor") {
+		t.Errorf("the inventory is %s", got)
 	}
 }
 

@@ -52,6 +52,8 @@ type variables struct {
 	// for a service's environment. lastLacks has those of the text that was substituted last.
 	lacks     map[string][]string
 	lastLacks []string
+	// lastSecret is a variable with a secret value in that text, or "".
+	lastSecret string
 	// deployed has by SERVICE.NAME the deployed texts that give the same value as the files.
 	deployed map[string]string
 	// ofIncludes holds the variables that are set for some included file.
@@ -67,9 +69,9 @@ type variables struct {
 	expanded int    // bytes that variables have inserted
 }
 
-func newVariables(project *Project, ask func(string) (string, error), home string) variables {
+func newVariables(project *Project, home string) variables {
 	return variables{
-		project: project, ask: ask, home: home, absolute: map[string]bool{}, lacks: map[string][]string{}, deployed: map[string]string{},
+		project: project, home: home, absolute: map[string]bool{}, lacks: map[string][]string{}, deployed: map[string]string{},
 		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
@@ -104,7 +106,7 @@ func substitute(text string, lookUp template.Mapping) (string, error) {
 }
 
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
-	v.lastLacks = nil
+	v.lastLacks, v.lastSecret = nil, ""
 	out, err := substitute(text, func(name string) (string, bool) {
 		value, ok := lookUp(name)
 		v.expanded += len(value)
@@ -124,6 +126,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		}
 		if value != "" && confidential(name) {
 			v.remember(name, value)
+			v.lastSecret = name
 		}
 		if ok || regexp.MustCompile(`\{`+regexp.QuoteMeta(name)+`:?[-+]`).MatchString(text) {
 			return value, ok
@@ -139,7 +142,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			return "", false
 		}
 		value = v.supply(name)
-		if _, answered := v.used[name]; value == "" && !answered {
+		if _, answered := v.used[name]; value == "" && !answered && isMeantAsVariable(name, text) {
 			v.lastLacks = append(v.lastLacks, name)
 		}
 		return value, value != ""
@@ -148,6 +151,11 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		v.absolute[source] = true
 	}
 	return out, cmp.Or(v.failed, err)
+}
+
+// isMeantAsVariable reports whether a name in a text is unlikely to be the part of a password after a $.
+func isMeantAsVariable(name, text string) bool {
+	return strings.Contains(text, "${"+name) || name == strings.ToUpper(name)
 }
 
 // remember adds a secret value. Included files may give one name several values, or leave it unset.
