@@ -46,6 +46,8 @@ func (p podState) isAtWork() bool {
 	}
 
 	// The failures of a step that waits for another, such as the pull of a repaired image, are those of the spec before.
-	hasFailed := func(s lifecycle.StepState) bool { return s.Result.Failures > 0 && !s.Dirty && s.State != lifecycle.StateWaiting }
+	hasFailed := func(s lifecycle.StepState) bool {
+		return s.Result.Failures > 0 && !s.Dirty && s.State != lifecycle.StateWaiting
+	}
 	return p.Eval.Verdict == lifecycle.Progressing && !slices.ContainsFunc(p.Eval.Steps, hasFailed)
 }
