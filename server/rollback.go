@@ -10,6 +10,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
@@ -38,6 +39,8 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 
 func (s *Server) writeRollback(ctx context.Context, req *apiv1.RollbackRequest, change rollback.Change) (*apiv1.ApplyResponse, error) {
 	set := changes.Set{Author: req.GetAuthor(), Message: cmp.Or(req.GetMessage(), change.Message), Edits: change.Edits, Mode: change.Mode}
+	set.Record.Note = audit.Note{Rollback: true, Restores: change.Restores, Undoes: change.Undoes}
+
 	out, err := s.changes.Write(ctx, set)
 	if err == nil {
 		out.Warnings = append(out.Warnings, change.Warnings...)

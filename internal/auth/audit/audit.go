@@ -62,6 +62,12 @@ type Note struct {
 	// TrialMs is positive if the cluster follows the rollout. It is how long that may stall.
 	TrialMs int64 `json:"trial,omitempty"`
 
+	// Rollback marks a rollback that a person has asked for. Restores names the revision of a project that it brings back, and Undoes
+	// the change set that it undoes as a whole. Both are empty for a rollback of single objects.
+	Rollback bool   `json:"rollback,omitempty"`
+	Restores string `json:"restores,omitempty"`
+	Undoes   string `json:"undoes,omitempty"`
+
 	// Ends names an earlier change set, whose rollout has had the Outcome. [Record.Detail] is the reason for a failure.
 	Ends    string `json:"ends,omitempty"`
 	Outcome string `json:"outcome,omitempty"`
@@ -83,7 +89,7 @@ func (r Record) Key() api.Key { return api.Key{Kind: r.Kind, Namespace: r.Namesp
 // Encode returns the record as the message of a change. It shortens long texts, and replaces unprintable characters.
 func (r Record) Encode() string {
 	clean(maxText, &r.Action, &r.Kind, &r.Namespace, &r.Name, &r.Detail, &r.From, &r.Via)
-	clean(MaxNote, &r.Commit, &r.Ends, &r.Outcome)
+	clean(MaxNote, &r.Commit, &r.Restores, &r.Undoes, &r.Ends, &r.Outcome)
 
 	var message strings.Builder
 	encoder := json.NewEncoder(&message)

@@ -11,7 +11,9 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
 
@@ -24,6 +26,7 @@ const (
 	RollingOut = "rolling out"
 	Works      = "works"   // it is the newest, and all its workloads run it
 	Applied    = "applied" // a later one has followed, and nobody has judged it
+	Deleted    = "deleted" // it has deleted the project, apart from its data
 )
 
 // Outcome is the state of a revision.
@@ -32,6 +35,13 @@ type Outcome struct {
 	Commit string
 	// Failure is the reason for a failure. It may quote other projects, unless Namespace names the only one of the change set.
 	Failure, Namespace string
+
+	// isEmpty means that the project has nothing but secrets and volumes in this revision.
+	isEmpty bool
+	// isRollback means that a person or the cluster has gone back with it.
+	isRollback bool
+	// origin is the index of the revision that has brought its specs. That is its own, unless it restores a whole earlier revision.
+	origin int
 }
 
 // HasFailed reports whether the revision is unfit to go back to.
@@ -40,13 +50,18 @@ func (o Outcome) HasFailed() bool { return o.State == Failed || o.State == Undon
 // Notes holds the notes of change sets.
 type Notes struct {
 	begun, ended map[string]audit.Entry // by change set
+	undoes       map[string]string      // the failed change set that a change set has undone
 }
 
 // ReadNotes collects the notes among some records. Of several outcomes, the last counts, except that an undoing is final.
 func ReadNotes(trail []audit.Entry) Notes {
-	n := Notes{begun: map[string]audit.Entry{}, ended: map[string]audit.Entry{}}
+	n := Notes{begun: map[string]audit.Entry{}, ended: map[string]audit.Entry{}, undoes: map[string]string{}}
 	slices.SortFunc(trail, func(a, b audit.Entry) int { return cmp.Compare(a.Rev.Stamp, b.Rev.Stamp) })
 	for _, e := range trail {
+		if e.Outcome == Undone {
+			n.undoes[setOf(e)] = e.Ends
+		}
+
 		switch {
 		case e.Note == audit.Note{}:
 		case e.Ends == "":
@@ -78,12 +93,21 @@ func notesSince(c *peer.Core, from time.Time) Notes {
 // Outcomes returns the outcome of each revision of a project.
 func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 	notes, failures := ReadNotes(peer.AuditTrail(c)), knownFailures{core: c, byKey: map[api.Key]Failures{}}
-	list := make([]Outcome, len(revisions))
+	list, objects := make([]Outcome, len(revisions)), liveObjects{}
 	for i, r := range revisions {
 		end := notes.End(r.Set)
 		o := Outcome{State: end.Outcome, Commit: notes.begun[r.Set].Commit, Failure: end.Detail, Namespace: end.Namespace}
 
+		objects.apply(r)
+		o.isEmpty, o.origin = len(objects) == 0, i
+		o.isRollback = notes.begun[r.Set].Rollback || notes.undoes[r.Set] != ""
+		if restored := notes.restored(revisions[:i], r.Set); restored >= 0 {
+			o.origin, o.Commit = list[restored].origin, list[restored].Commit
+		}
+
 		switch {
+		case o.isEmpty && slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Deletes }):
+			o.State, o.Failure = Deleted, ""
 		case i == len(revisions)-1 && o.State != Undone:
 			o = r.current(c, o)
 		case o.State == "":
@@ -95,6 +119,30 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 		list[i] = o
 	}
 	return list
+}
+
+// restored returns the index of the earlier revision that a change set has brought back as a whole, or -1.
+func (n Notes) restored(earlier []Revision, set string) int {
+	note := n.begun[set]
+	if last := len(earlier) - 1; last >= 0 && earlier[last].Set == cmp.Or(note.Undoes, n.undoes[set]) {
+		return last - 1
+	}
+	return slices.IndexFunc(earlier, func(r Revision) bool { return r.Set == note.Restores })
+}
+
+// liveObjects holds the incarnations in a project, without those that outlast its deletion.
+type liveObjects map[crdt.ID]bool
+
+func (l liveObjects) apply(r Revision) {
+	for _, p := range r.Parts {
+		switch {
+		case admit.Sealed(p.Key), volume.Is(p.Key), p.isInventory():
+		case p.Deletes:
+			delete(l, p.History.ID())
+		case p.creates():
+			l[p.History.ID()] = true
+		}
+	}
 }
 
 // current returns the outcome of the newest revision, which may differ from the recorded one by now.

@@ -17,7 +17,8 @@ import (
 )
 
 // Restore returns the change that gives a project the specs of a revision, which is named by its number or its change set. Without a
-// name, that is the last one before the newest that has not failed. Secrets and volumes stay, and so do the jobs that have migrated them.
+// name, that is the [previous] one, unless the newest is a rollback itself. Secrets and volumes stay, and so do the jobs that have
+// migrated them.
 func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	revisions := Revisions(c, namespace)
 	outcomes := Outcomes(c, revisions)
@@ -27,9 +28,6 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	}
 
 	r := restore{core: c, stamp: revisions[target].stamp()}
-	if outcomes[target].HasFailed() {
-		r.warn("revision %d has failed before", target+1)
-	}
 	for _, key := range keysOf(revisions) {
 		if fault := r.add(key); fault != nil {
 			return rollback.Change{}, fault
@@ -38,8 +36,13 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 
 	r.Edits = slices.DeleteFunc(r.Edits, r.deletesSourceOfKeptJob)
 	if len(r.Edits) == 0 {
-		return rollback.Change{}, r.nothingToDo(namespace, target, previous(outcomes, target))
+		return rollback.Change{}, r.nothingToDo(namespace, outcomes, target)
 	}
+	if outcomes[target].HasFailed() {
+		r.warn("revision %d has failed before", target+1)
+	}
+
+	r.Restores = revisions[target].Set
 	r.Mode, r.Message = admit.Apply, fmt.Sprintf("roll back to revision %d of the project", target+1)
 	return r.Change, nil
 }
@@ -67,8 +70,13 @@ func choose(namespace string, revisions []Revision, outcomes []Outcome, to strin
 		return index(namespace, revisions, to)
 	}
 
-	target := previous(outcomes, len(revisions)-1)
-	for i := target + 1; i < len(revisions)-1; i++ {
+	newest := len(revisions) - 1
+	if o := outcomes[newest]; o.isRollback && !o.isEmpty {
+		return 0, wentBackAlready(namespace, outcomes)
+	}
+
+	target := previous(outcomes, newest)
+	for i := target + 1; i < newest; i++ {
 		if outcomes[i].State == Failed && revisions[i+1].Time().Sub(revisions[i].Time()) > longestTrial {
 			const format = "revision %d of the project %s has failed, but stayed for more than a day, and may have been repaired; " +
 				"name a revision with --to. `peer history project/%[2]s` lists them"
@@ -76,10 +84,31 @@ func choose(namespace string, revisions []Revision, outcomes []Outcome, to strin
 		}
 	}
 	if target < 0 {
-		const format = "the project %s has no earlier revision that has not failed; `peer history project/%[1]s` lists them"
+		const format = "the project %s has no earlier revision with apps that have not failed; `peer history project/%[1]s` lists them"
 		return 0, api.Errorf(api.NotFound, format, namespace)
 	}
 	return target, nil
+}
+
+// wentBackAlready returns the error for a project whose newest revision is a rollback. The revision before that is the one just left.
+func wentBackAlready(namespace string, outcomes []Outcome) *api.Error {
+	newest := len(outcomes) - 1
+	if origin := outcomes[newest].origin; origin != newest {
+		const format = "the project %s has gone back to revision %d already; nothing was changed. %s"
+		return api.Errorf(api.Invalid, format, namespace, origin+1, furtherBack(namespace, outcomes, newest))
+	}
+
+	const format = "the newest revision of the project %s is a rollback already; name a revision with --to. " +
+		"`peer history project/%[1]s` lists them"
+	return api.Errorf(api.Invalid, format, namespace)
+}
+
+// furtherBack returns a sentence that says how to go back beyond a revision.
+func furtherBack(namespace string, outcomes []Outcome, from int) string {
+	if earlier := previous(outcomes, outcomes[from].origin); earlier >= 0 {
+		return fmt.Sprintf("To go further back, run `peer rollback project/%s --to %d`", namespace, earlier+1)
+	}
+	return fmt.Sprintf("`peer history project/%s` lists the revisions that --to takes", namespace)
 }
 
 // index returns the index of the revision of a project that has a number or a change set.
@@ -100,10 +129,10 @@ func NoSuch(namespace string) *api.Error {
 	return api.Errorf(api.NotFound, "there is no project %s; `peer get namespaces` lists the projects", namespace)
 }
 
-// previous returns the index of the last revision before another that has not failed, or -1.
+// previous returns the index of the last revision before another that has neither failed nor left the project empty, or -1.
 func previous(outcomes []Outcome, before int) int {
 	for i, o := range slices.Backward(outcomes[:before]) {
-		if !o.HasFailed() {
+		if !o.HasFailed() && !o.isEmpty {
 			return i
 		}
 	}
@@ -146,6 +175,8 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.warn("%s is newer, and stays, since it is in the namespace default", key)
 	case admit.Sealed(key) && !exists:
 		r.warn("%s was deleted, and its values are erased; set them again", key)
+	case admit.Sealed(key) && edit.Restores > 0:
+		r.warn("%s has changed since, and stays as it is; `peer rollback %[1]s --to %d` restores its values", key, edit.Restores)
 	case admit.Sealed(key), volume.Is(key) && exists:
 		r.warn("%s has changed since, and stays as it is; `peer history %[1]s` lists its own revisions", key)
 	case exists && seen.Kind.Table.RunsToEnd && !RunsLater(seen.Object.Fields) && job.Completed(seen.Object) && isOlder(edit, seen.Folded):
@@ -182,11 +213,12 @@ func (r *restore) deletesSourceOfKeptJob(e peer.Edit) bool {
 	})
 }
 
-// nothingToDo returns the error for a target that differs in nothing that goes back. earlier is the index of the next choice, or -1.
-func (r *restore) nothingToDo(namespace string, target, earlier int) *api.Error {
+// nothingToDo returns the error for a target that differs in nothing that goes back. If it differs in objects that stay, their
+// warnings have the remedy, since no other revision would bring them back either.
+func (r *restore) nothingToDo(namespace string, outcomes []Outcome, target int) *api.Error {
 	message := fmt.Sprintf("the project %s has the specs of revision %d already; nothing was changed", namespace, target+1)
-	if earlier >= 0 {
-		message += fmt.Sprintf(". To go further back, run `peer rollback project/%s --to %d`", namespace, earlier+1)
+	if len(r.Warnings) == 0 {
+		message += ". " + furtherBack(namespace, outcomes, target)
 	}
 	for _, warning := range r.Warnings {
 		message += "\n" + warning

@@ -21,6 +21,8 @@ type Change struct {
 	Message string
 	// Warnings name the objects that stay as they are.
 	Warnings []string
+	// Restores names the revision of a project that it brings back, and Undoes the change set that it undoes as a whole. Optional.
+	Restores, Undoes string
 }
 
 // OfSet returns the change that undoes a change set, or only its edits of some objects.
@@ -31,6 +33,9 @@ func OfSet(c *peer.Core, set string, only []api.Key) (Change, *api.Error) {
 	}
 
 	change := Change{Mode: admit.Apply, Message: "roll back change set " + set} // not exact: data may depend on a value that the set added
+	if len(only) == 0 {
+		change.Undoes = set
+	}
 	return change.with(edits)
 }
 

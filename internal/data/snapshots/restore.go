@@ -51,7 +51,7 @@ func (r Restorer) Plan(ctx context.Context, req *apiv1.RollbackRequest) (rollbac
 		return rollback.Change{}, nil, err
 	}
 
-	change := rollback.Change{Mode: admit.Apply, Message: "roll back change set " + point.Set + " with its data"}
+	change := rollback.Change{Mode: admit.Apply, Message: "roll back change set " + point.Set + " with its data", Undoes: point.Set}
 	change.Edits, change.Warnings = rollback.AsUndo(restore.Edits)
 	out := restoreTo(point, restore, now)
 	out.Snapshots, err = locateSnapshots(point, data)

@@ -119,7 +119,7 @@ export function Revisions({ project }) {
     }
     return html`${revisions.slice(-shown).reverse().map((revision, i) => html`
         <${Entry} key=${revision.changeSet} of=${revision} open=${i < 3}>
-          ${right.value?.allowed && !revision.newest && !hasFailed(revision)
+          ${right.value?.allowed && !revision.newest && !hasFailed(revision) && revision.outcome !== "deleted"
             && html`<${WayBack} project=${project} target=${revision} />`}
         <//>`)}
       ${revisions.length > shown && html`<footer>
