@@ -50,7 +50,7 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 		}
 	}
 
-	podFails := map[*apiv1.Summary]bool{}
+	podFails, podsOf := map[*apiv1.Summary]bool{}, map[*apiv1.Summary][]engine.Seen{}
 	for _, s := range pods {
 		key := s.Object.Key
 		owner := byKey[explain.OwnerOf(s)]
@@ -67,6 +67,9 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 		}
 		addPod(e, owner, s, maxNamed)
 		podFails[owner] = podFails[owner] || inTrouble(s)
+		if !s.Object.Deleted {
+			podsOf[owner] = append(podsOf[owner], s)
+		}
 	}
 
 	for key, summary := range byKey {
@@ -74,6 +77,9 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 			summary.State = stateOfPods(summary, podFails[summary])
 		} else if s, ok := e.See(key); ok {
 			summary.State, summary.Urls = stateOf(s, summary, podFails[summary]), urls.Of(s.Object)
+			if s.Kind.Table.IsWorkload() {
+				summary.Images = imagesOf(s, podsOf[summary])
+			}
 			if summary.State == api.TargetReady && urls.anyClosed(summary.Urls) {
 				summary.State = site.PhaseMaintenance
 			}
@@ -101,15 +107,30 @@ func summaryOf(e *explain.Explainer, s engine.Seen) *apiv1.Summary {
 		out.Wanted = uint32(api.Fields(o.Status).Int("status.replicas"))
 		keep := slices.Concat(table.Columns, scalingFields)
 		for _, name := range api.Fields(o.Fields).Keys("spec.containers") {
-			path := api.Join("spec", "containers", name, "image")
-			keep = append(keep, path)
-			if image := api.Fields(o.Fields).String(path); !slices.Contains(out.Images, image) {
-				out.Images = append(out.Images, image)
-			}
+			keep = append(keep, imagePath(name))
 		}
 		o.Fields, o.Status = only(o.Fields, keep), only(o.Status, keep)
 	}
 	return out
+}
+
+func imagePath(container string) string { return api.Join("spec", "containers", container, "image") }
+
+// imagesOf returns the images of a workload's spec. After a failed rollout, it returns those of its pods, which have gone back.
+func imagesOf(s engine.Seen, pods []engine.Seen) (images []string) {
+	sources := []engine.Seen{s}
+	if len(pods) > 0 && s.Eval.Trouble().Code == api.RolledBack {
+		sources = pods
+	}
+
+	for _, source := range sources {
+		for _, name := range source.Object.Fields.Keys("spec.containers") {
+			if image := source.Object.Fields.String(imagePath(name)); !slices.Contains(images, image) {
+				images = append(images, image)
+			}
+		}
+	}
+	return images
 }
 
 func only(fields map[string]string, paths []string) map[string]string {
