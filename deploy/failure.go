@@ -46,7 +46,7 @@ func (r revisionRun) conclude(ctx context.Context, reason string) error {
 		r.Say("%s", end.GetReason())
 	}
 
-	verdict := "the rollout failed, and was not undone"
+	verdict := "the rollout failed, and its specs stay"
 	if end.GetUndone() {
 		verdict = back.awaitReturn(ctx, end)
 	}
@@ -94,11 +94,12 @@ func (r revisionRun) failOnOlderPeer(ctx context.Context, req *apiv1.FailRevisio
 	}
 	only, obstacle, err := r.undoable(ctx)
 	if err != nil || obstacle != "" {
-		end.Report = fmt.Sprintf("Nothing was undone, since %s. To go back, run `%s`.", obstacle, command)
+		end.Report = fmt.Sprintf("The change has not gone back as a whole, since %s. To go back, run `%s`.", obstacle, command)
 		return end, err
 	}
 	if len(only) == 0 {
-		return &apiv1.FailRevisionResponse{Reason: req.GetReason(), Report: "There is no earlier version to go back to."}, nil
+		end.Report = fmt.Sprintf("Only new objects have failed, and they stay. To delete them, run `peer rollback %s`.", req.GetChangeSet())
+		return end, nil
 	}
 
 	back := &apiv1.RollbackRequest{ChangeSet: req.GetChangeSet(), Only: only, Message: "go back after a failed deploy", Author: r.Author}
@@ -130,12 +131,43 @@ func (r revisionRun) undoable(ctx context.Context) (keys []*apiv1.Key, obstacle 
 	return keys, "", nil
 }
 
-// lastOutput returns the last lines of the pods that have made a job fail, with a heading, or "".
-func (w *watcher) lastOutput(ctx context.Context, failed *apiv1.Object, pods []*apiv1.ObjectState) string {
-	const lines = 20
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
+// keepOutput notes the last lines of a new pod that fails, since its logs go with it when its workload goes back.
+func (w *watcher) keepOutput(ctx context.Context, p *apiv1.ObjectState) {
+	s := trouble(p)
+	hasRun := s.GetStep() == "container" || s.GetStep() == api.TargetReady
+	if !hasRun || w.old[revision(p)] {
+		return
+	}
 
+	output := ""
+	if _, quoted, isQuoted := strings.Cut(s.GetMessage(), pod.LastLines); isQuoted {
+		output = quote(quoted)
+	} else {
+		output = w.tail(ctx, p.GetObject())
+	}
+	if output != "" {
+		w.outputs[workloadID(p)] = output
+	}
+}
+
+// workloadID returns the ID of a pod's workload, which may be the pod itself.
+func workloadID(p *apiv1.ObjectState) string {
+	return cmp.Or(client.ParentID(p.GetObject()), p.GetObject().GetId())
+}
+
+// quote marks each line after the first as output.
+func quote(lines string) string { return strings.ReplaceAll(lines, "\n", "\n    | ") }
+
+// withOutput returns the reason for a workload's failure, followed by the last lines of the pod that has caused it.
+func (w *watcher) withOutput(ctx context.Context, reason string, failed *apiv1.Object, pods []*apiv1.ObjectState) string {
+	if first, quoted, isQuoted := strings.Cut(reason, pod.LastLines); isQuoted {
+		return first + pod.LastLines + quote(quoted)
+	}
+	return reason + cmp.Or(w.jobOutput(ctx, failed, pods), w.outputs[failed.GetId()])
+}
+
+// jobOutput returns the last lines of the pod that has made a job fail, or "".
+func (w *watcher) jobOutput(ctx context.Context, failed *apiv1.Object, pods []*apiv1.ObjectState) string {
 	var last *apiv1.Object
 	status := api.Fields(failed.GetStatus())
 	for _, run := range status.Keys("status.runs") {
@@ -149,8 +181,16 @@ func (w *watcher) lastOutput(ctx context.Context, failed *apiv1.Object, pods []*
 	if last == nil {
 		return ""
 	}
+	return w.tail(ctx, last)
+}
 
-	stream, err := w.Peer.Logs(ctx, &apiv1.LogsRequest{Key: last.GetKey(), All: true, Tail: lines})
+// tail returns the last lines of a pod, each after a newline, or "" if they can't be read.
+func (w *watcher) tail(ctx context.Context, of *apiv1.Object) string {
+	const lines = 20
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+
+	stream, err := w.Peer.Logs(ctx, &apiv1.LogsRequest{Key: of.GetKey(), All: true, Tail: lines})
 	if err != nil {
 		return "" // the reason names `peer logs`
 	}
@@ -159,6 +199,9 @@ func (w *watcher) lastOutput(ctx context.Context, failed *apiv1.Object, pods []*
 	var output strings.Builder
 	for stream.Receive() {
 		fmt.Fprintf(&output, "\n    | %s", text.Visible(strings.TrimRight(string(stream.Msg().GetLine()), "\r\n")))
+	}
+	if stream.Err() != nil {
+		return output.String()
 	}
 	return cmp.Or(output.String(), "\n    (it has printed nothing)")
 }

@@ -37,6 +37,7 @@ type watcher struct {
 	said      map[string]string // the last line about each pod and transfer
 	reached   map[string]bool   // earlier states and lines, which are no news
 	misses    map[string]uint32 // by pod ID: the failed attempts to find its image before the rollout
+	outputs   map[string]string // by workload ID: the last lines of a new pod that has failed
 	grace     time.Duration     // the longest stop.grace of a pod so far; an old container stops with its own
 	progress  time.Time
 	check     PodCheck // optional
@@ -45,7 +46,7 @@ type watcher struct {
 // watch notes the state before a rollout.
 func (s Session) watch(ctx context.Context, workloads []*apiv1.Key) *watcher {
 	w := &watcher{Session: s, workloads: workloads, old: map[string]bool{}, said: map[string]string{}, reached: map[string]bool{}}
-	w.misses = map[string]uint32{}
+	w.misses, w.outputs = map[string]uint32{}, map[string]string{}
 	_, pods, _ := w.read(ctx) // the next call reports the error
 	for _, p := range pods {
 		w.old[revision(p)], w.said[revision(p)] = true, describe(p)
@@ -99,6 +100,7 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 		for _, p := range pods {
 			if w.report(revision(p), describe(p), p.GetObject().GetPhase()) {
 				unsteady = heard
+				w.keepOutput(ctx, p)
 			}
 		}
 		if round%4 == 0 {
@@ -151,7 +153,7 @@ func (w *watcher) report(subject, line, state string) bool {
 		line = first
 	}
 	w.reached[first] = true
-	w.Say("  %s", strings.ReplaceAll(line, "\n", "\n    | "))
+	w.Say("  %s", quote(line))
 	return true
 }
 
@@ -165,18 +167,19 @@ func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) st
 	for _, p := range pods {
 		awaitsDependency := trouble(p).GetStep() == "objects" // it can't come to the help of a pod that fails
 		if !awaitsDependency && (!w.old[revision(p)] || p.GetObject().GetVerdict() != "converged") {
-			changed[cmp.Or(client.ParentID(p.GetObject()), p.GetObject().GetId())] = true
+			changed[workloadID(p)] = true
 		}
 	}
 	for _, p := range pods {
 		if s := trouble(p); s.GetFailures() >= attempts && s.GetStep() == "container" && !w.old[revision(p)] &&
 			(len(changed) == 1 || time.Since(w.progress) > neighbours) {
-			return fmt.Sprintf("%s keeps failing: %s", client.KeyOf(p.GetObject().GetKey()), s.GetMessage())
+			reason := fmt.Sprintf("%s keeps failing: %s", client.KeyOf(p.GetObject().GetKey()), s.GetMessage())
+			return w.withOutput(ctx, reason, &apiv1.Object{Id: workloadID(p)}, pods)
 		}
 	}
 	for _, s := range late {
 		if _, err := client.Holds(s, "converged"); err != nil {
-			return err.Error() + w.lastOutput(ctx, s.GetObject(), pods)
+			return w.withOutput(ctx, err.Error(), s.GetObject(), pods)
 		}
 	}
 	patience := max(w.Timeout, probeTime(pods))

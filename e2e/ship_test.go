@@ -115,7 +115,7 @@ func TestShipAnApp(t *testing.T) {
 	s.wantRelease(t, "shop", 2, 2)
 
 	failed = s.deploy(t, "shop", 4, `"brokenWorker": true,`)
-	refuses(t, failed, "this worker is broken", "was not undone", "job/shop/migrate has succeeded",
+	refuses(t, failed, "this worker is broken", "has not gone back as a whole", "job/shop/migrate has succeeded",
 		"deployment/shop/web: revision 5", "deployment/shop/worker: revision", "`peer rollback project/shop --to 4`")
 	says(t, s.ask(t, 3, "", "rollback", "shop").String(), "exit code 0", "job/shop/migrate stays", "rolled back")
 	s.wantRelease(t, "shop", 2, 4)
@@ -221,6 +221,22 @@ func TestAKilledDeployGoesBackOnce(t *testing.T) {
 	c.awaitGone(t, 2, "deployment/tiny/web")
 	c.must(t, 2, "rollback", "project/tiny")
 	says(t, c.must(t, 2, "get", "tiny/web", "-o", "yaml"), "GREETING: one")
+	refuses(t, c.ask(t, 2, "", "rollback", "project/tiny"), "has gone back to revision")
+	says(t, c.must(t, 2, "history", "project/tiny"), " deleted ")
+}
+
+func TestADeployExplainsAWorkerThatWentBackAlone(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/solo/web", "job/solo/migrate")
+	project := func(greeting string) string { return strings.ReplaceAll(tinyProject(greeting, 0), "tiny", "solo") }
+	file := writeFile(t, filepath.Join(t.TempDir(), "solo.yaml"), []byte(project("one")))
+	c.must(t, 1, "deploy", "-f", file)
+
+	const crashes = "env: {GREETING: two}, args: [--listen=, --exit-after=100ms, --exit-code=3]}}}}"
+	writeFile(t, file, []byte(strings.Replace(project("two"), "env: {GREETING: two}}}}}", crashes, 1)))
+	failed := c.ask(t, 1, "", "deploy", "-f", file)
+	refuses(t, failed, "the pods are back at revision 1", "    | hello: ", "as a whole, since job/solo/migrate has succeeded",
+		"deployment/solo/web: revision 1; its pods went back by themselves")
 }
 
 // deployInAMixedCluster has a deploy of today's program fail, at the older peer of m1 and at the newer one of m2.

@@ -149,3 +149,22 @@ func TestARollbackNamesTheSecretThatItLeaves(t *testing.T) {
 	}
 	m.goBack(&apiv1.RollbackRequest{Key: &apiv1.Key{Kind: "Secret", Namespace: "shop", Name: "variables"}, To: "1"})
 }
+
+func TestTheFailureOfNewObjectsNamesTheWayBack(t *testing.T) {
+	m := newMachine(t)
+	report := func(done *apiv1.ApplyResponse) string {
+		req := &apiv1.FailRevisionRequest{ChangeSet: done.GetChangeSet(), Reason: "no image", GoBack: true}
+		end, err := m.admin.FailRevision(t.Context(), req)
+		must(t, err)
+		return end.GetReport()
+	}
+
+	if got := report(m.release("aaaaaaa")); !strings.Contains(got, "no earlier version") {
+		t.Errorf("the first release reports %q", got)
+	}
+	m.release("bbbbbbb")
+	got := report(m.release("bbbbbbb", workload("Deployment shop/search", "")))
+	if !strings.Contains(got, "Only new objects have failed") || !strings.Contains(got, "`peer rollback project/shop --to 2`") {
+		t.Errorf("a new service reports %q", got)
+	}
+}

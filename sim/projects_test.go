@@ -160,8 +160,8 @@ func TestNothingGoesBackAfterAMigration(t *testing.T) {
 	f.ship(f.leader(), migrated(built(1), ""))
 	f.after(5, 0, []int{1, 0})
 	f.wantOutcomes(project.Applied, project.Failed)
-	f.wantReport("job/migrate has succeeded", "deployment/web: revision 2\n", "deployment/worker: revision 1\n",
-		"`peer rollback project/default --to 1`")
+	f.wantReport("job/migrate has succeeded", "deployment/web: revision 2\n",
+		"deployment/worker: revision 1; its pods went back by themselves\n", "`peer rollback project/default --to 1`")
 
 	if warnings := f.rollBack(""); !strings.Contains(warnings, "job/migrate stays") {
 		t.Errorf("the rollback warns %q", warnings)

@@ -22,17 +22,44 @@ func (r Revision) Report(c *peer.Core, end audit.Record) (lines []string) {
 	case end.Outcome == Undone:
 		return nil
 	case len(r.undoable()) == 0:
-		return []string{"There is no earlier version to go back to. The new objects stay, so that `peer why` can explain them."}
+		return r.reportNewObjects(c)
 	}
 
 	if obstacle := r.Obstacle(c); obstacle != "" {
-		lines = append(lines, "Nothing was undone, since "+obstacle+".")
+		lines = append(lines, "The change has not gone back as a whole, since "+obstacle+".")
 	}
-	lines = append(lines, r.whoRunsWhat(c)...)
+	if states := r.whoRunsWhat(c); len(states) > 0 {
+		lines = append(append(lines, "The apps are at these revisions of the project:"), states...)
+	}
 	if withData {
 		return append(lines, fmt.Sprintf("To go back with the data, and set later writes aside, run `%s`.", command))
 	}
 	return append(lines, fmt.Sprintf("To go back, if the earlier programs suit the data, run `%s`.", command))
+}
+
+// reportNewObjects returns the report of a revision that has changed nothing that could go back.
+func (r Revision) reportNewObjects(c *peer.Core) []string {
+	namespace := r.namespace()
+	isFirst := namespace != "" && r.predecessor(c) < 0
+	if isFirst || !slices.ContainsFunc(r.Parts, Part.creates) {
+		return []string{"There is no earlier version to go back to. The new objects stay, so that `peer why` can explain them."}
+	}
+
+	command, _ := r.wayBack(c, false)
+	if namespace == api.DefaultNamespace { // the rollback of that project deletes nothing
+		command = "peer rollback " + r.Set
+	}
+	return []string{
+		"Only new objects have failed. They stay, so that `peer why` can explain them.",
+		fmt.Sprintf("To go back, which deletes them, run `%s`.", command),
+	}
+}
+
+// predecessor returns the index of the [previous] revision of its project, or -1.
+func (r Revision) predecessor(c *peer.Core) int {
+	revisions := Revisions(c, r.namespace())
+	own := slices.IndexFunc(revisions, func(other Revision) bool { return other.Set == r.Set })
+	return previous(Outcomes(c, revisions), max(own, 0))
 }
 
 // wayBack returns the command that undoes a revision. It restores data if a new program has run, and there are snapshots.
@@ -44,7 +71,7 @@ func (r Revision) wayBack(c *peer.Core, hasRun bool) (command string, withData b
 	if namespace := r.namespace(); namespace != "" {
 		revisions := Revisions(c, namespace)
 		if last := len(revisions) - 1; last > 0 && revisions[last].Set == r.Set { // otherwise later revisions would go too
-			if earlier := previous(Outcomes(c, revisions), last); earlier >= 0 {
+			if earlier := r.predecessor(c); earlier >= 0 {
 				return fmt.Sprintf("peer rollback project/%s --to %d", namespace, earlier+1), false
 			}
 		}
@@ -60,7 +87,12 @@ func (r Revision) whoRunsWhat(c *peer.Core) (lines []string) {
 		if projects[key.Namespace] == nil {
 			projects[key.Namespace] = Revisions(c, key.Namespace)
 		}
-		lines = append(lines, fmt.Sprintf("  %s: %s", key, w.describe(projects[key.Namespace])))
+
+		line := fmt.Sprintf("  %s: %s", key, w.describe(projects[key.Namespace]))
+		if w.Eval.Trouble().Code == api.RolledBack {
+			line += "; its pods went back by themselves"
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }
