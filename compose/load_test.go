@@ -271,3 +271,10 @@ func TestAnExportedComposeFileDoesNotLeadOutOfANamedDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestAVolumeWhoseNameIsOneLetterIsReported(t *testing.T) {
+	p := converts(t, `a: {image: a, volumes: ["d:/data"]}}`+"\nvolumes: {d: ", nil)
+	if omitted := strings.Join(p.Omitted, "\n"); !strings.Contains(omitted, "nothing is mounted at /data") {
+		t.Errorf("it omits %q", omitted)
+	}
+}

@@ -31,6 +31,10 @@ func (s *service) mounts() {
 	for _, v := range take(&in.Volumes) {
 		switch v.Type {
 		case types.VolumeTypeVolume:
+			if v.Source == "" && isWindowsPath(v.Target) {
+				s.omit("volumes", "Compose reads %s as one path on a drive, so nothing is mounted at %s; give the volume a longer name",
+					v.Target, v.Target[2:])
+			}
 			s.mountVolume(v)
 		case types.VolumeTypeBind:
 			s.mountPath(v)
