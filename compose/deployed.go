@@ -3,57 +3,13 @@ package compose
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/interpolation"
-	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
 )
-
-// lacksMark stands between a value of a service's environment and the variables that it lacks, until the loader has merged the files.
-const lacksMark = "\x00lacks "
-
-// markingCasts returns the loader's casts, one that adds lacksMark, and one that gives the commands of hooks a reference for their
-// secrets, as if those were not set. The loader calls a cast right after the substitution.
-func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tree.Path]interpolation.Cast {
-	casts = maps.Clone(casts)
-	casts[tree.NewPath("services", tree.PathMatchAll, "environment", tree.PathMatchAll)] = func(text string) (any, error) {
-		if len(v.lastLacks) > 0 {
-			text += lacksMark + strings.Join(v.lastLacks, " ")
-		}
-		return text, nil
-	}
-
-	inCommand := func(text string) (any, error) {
-		if v.lastSecret != "" {
-			text = referenceTo(v.lastSecret)
-		}
-		return text, nil
-	}
-	for _, moment := range []string{"post_start", "pre_stop"} {
-		command := tree.NewPath("services", tree.PathMatchAll, moment, tree.PathMatchList, "command")
-		casts[command], casts[command.Next(tree.PathMatchList)] = inCommand, inCommand
-	}
-	return casts
-}
-
-// takeMarks removes lacksMark from the services, and records the variables that follow it.
-func (v *variables) takeMarks(project *types.Project) {
-	for service, s := range project.AllServices() {
-		for name, given := range maps.Clone(s.Environment) {
-			if bare, _, marked := strings.Cut(name, lacksMark); marked { // an entry of a list, without a =
-				delete(s.Environment, name)
-				s.Environment[bare] = given
-			} else if text, lacks, marked := strings.Cut(value(given), lacksMark); marked {
-				s.Environment[name], v.lacks[service+"."+name] = &text, strings.Fields(lacks)
-			}
-		}
-	}
-}
 
 // followDeployed compares the services' variables with the deployed ones that refer to the project's secret. One that lacks a variable,
 // and would lose a stored value with it, stays as deployed. So does one with an equal value, since another reference would restart it.
@@ -75,7 +31,7 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 					service, name, lacks[0])
 				s.Environment[name] = &old
 				p.vars.keepAll(append(lacks, referredTo(old)...))
-			} else if old != text && p.vars.resolve(old) == text {
+			} else if old != text && (p.vars.resolve(old) == text || slices.Contains(p.vars.stored().Equal, fingerprint(at, old, text))) {
 				p.vars.deployed[at] = old
 			}
 		}
@@ -109,7 +65,7 @@ func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types
 
 // newlyMissing returns those of some missing variables that were not empty in the last apply too.
 func (v *variables) newlyMissing(names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(v.stored().emptied, name) })
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return v.stored().wasEmpty(name) })
 }
 
 func (v *variables) keepAll(names []string) {

@@ -81,9 +81,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
-	if len(p.emptied) > 0 {
-		p.Objects[own][config.InventoryEmptied] = api.Str(strings.Join(unique(p.emptied), " "))
-	}
+	p.memory.addTo(p.Objects[own])
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c)); err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ type Project struct {
 
 	adoption Adoption
 	unbuilt  []string // images with a build that did not run
-	emptied  []string // see config.InventoryEmptied
+	memory   memory
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -230,7 +230,7 @@ func (p *conversion) convert(without []string) error {
 		p.store(name, value)
 	}
 	p.storeUsed()
-	p.recordEmptied()
+	p.remember()
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
 	}

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,9 +17,10 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// storedVariables describes the values that earlier applies have left in the project's secret.
+// storedVariables describes the values that earlier applies have left in the cluster.
 type storedVariables struct {
-	names, emptied []string
+	names []string // of the values in the project's secret
+	memory
 }
 
 // storedIn returns a function that reads the stored variables once, and records a failure in v. It finds none in a nil cluster, and
@@ -49,10 +51,7 @@ func readStored(ctx context.Context, c Cluster, namespace string) (storedVariabl
 	if err != nil {
 		return storedVariables{}, err
 	}
-	return storedVariables{
-		names:   api.Fields(values.GetFields()).Keys(secret.Values),
-		emptied: strings.Fields(api.Fields(list.GetFields()).String(config.InventoryEmptied)),
-	}, nil
+	return storedVariables{names: api.Fields(values.GetFields()).Keys(secret.Values), memory: memoryOf(list.GetFields())}, nil
 }
 
 // survives reports whether a variable that is not set gets its stored value. It doesn't if included files have values of their own
@@ -60,13 +59,19 @@ func readStored(ctx context.Context, c Cluster, namespace string) (storedVariabl
 func (v *variables) survives(name string) bool {
 	stored := v.stored()
 	ambiguous := v.ofIncludes[name] || slices.Contains(stored.names, name+".2")
-	return slices.Contains(stored.names, name) && !slices.Contains(stored.emptied, name) && !ambiguous
+	isKnown := slices.Contains(stored.names, name) || stored.Values[name] != ""
+	return isKnown && !stored.wasEmpty(name) && !ambiguous
 }
 
-// keep returns a reference to the stored value of a variable.
+// keep returns the stored value of a variable, or a reference to it if it is secret.
 func (v *variables) keep(name string) string {
-	v.kept[name] = true
 	v.project.note("%s is not set, and keeps its stored value; %[1]s= empties it", name)
+	if plain := v.stored().Values[name]; plain != "" {
+		v.used[name] = plain
+		return plain
+	}
+
+	v.kept[name] = true
 	return referenceTo(name)
 }
 
@@ -74,9 +79,9 @@ func (v *variables) keep(name string) string {
 func (v *variables) passOn(service string, env types.MappingWithEquals, outer types.Mapping) {
 	for name, given := range env {
 		if text, set := outer[name]; set && text == value(given) {
-			v.used[name] = text
+			v.used[name], v.templates[service+"."+name] = text, cmp.Or(v.templates[service+"."+name], "${"+name+"}")
 		} else if given == nil && v.survives(name) {
-			env[name] = new(v.keep(name))
+			env[name], v.templates[service+"."+name] = new(v.keep(name)), "${"+name+"}"
 		} else if given == nil {
 			v.lacks[service+"."+name] = []string{name}
 		}
@@ -96,29 +101,6 @@ func (p *conversion) storeUsed() {
 		}
 		if value != "" && !done && (slices.Contains(stored.names, name) || slices.ContainsFunc(slices.Collect(maps.Values(written)), contains)) {
 			p.store(name, value)
-		}
-	}
-}
-
-// recordEmptied lists the variables that are empty now, for a project that has stored values.
-func (p *conversion) recordEmptied() {
-	stored := p.vars.stored()
-	if len(stored.names) == 0 && p.Objects[secret.Key(p.Namespace, variablesSecret)] == nil {
-		return
-	}
-
-	names := slices.Collect(maps.Keys(p.vars.used))
-	for _, name := range stored.emptied {
-		if slices.Contains(stored.names, name) && p.source.Environment[name] == "" {
-			names = append(names, name)
-		}
-	}
-	for _, lacks := range p.vars.lacks {
-		names = append(names, lacks...)
-	}
-	for _, name := range names {
-		if p.vars.used[name] == "" && !p.vars.kept[name] {
-			p.emptied = append(p.emptied, name)
 		}
 	}
 }

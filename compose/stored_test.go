@@ -13,17 +13,25 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// apply applies a project whose secret keeps its other values, as a peer does. It returns the value that service a gets for V.
-func (c cluster) apply(t *testing.T, services string, environment ...string) string {
+// applyAll applies a project whose secret keeps its other values, as a peer does. It returns the objects to prune.
+func (c cluster) applyAll(t *testing.T, services string, environment ...string) (gone []api.Key) {
 	t.Helper()
-	p, _ := c.plan(t, services, Options{Cluster: c, Environment: environment})
+	p, gone := c.plan(t, services, Options{Cluster: c, Environment: environment})
 
 	key := secret.Key("p", variablesSecret)
 	values := c[key].Clone()
 	maps.Copy(values, p.Objects[key])
 	maps.Copy(c, p.Objects)
 	c[key] = values
+	return gone
+}
 
+// apply is like applyAll, and returns the value that service a gets for V.
+func (c cluster) apply(t *testing.T, services string, environment ...string) string {
+	t.Helper()
+	c.applyAll(t, services, environment...)
+
+	values := c[secret.Key("p", variablesSecret)]
 	if generated := values.Keys(secret.Generate); len(generated) > 0 {
 		t.Errorf("the secret generates %v, want none", generated)
 	}
@@ -124,18 +132,60 @@ func TestAnEmptyValueBesideAMissingVariableIsApplied(t *testing.T) {
 	}
 }
 
-func TestAppliesWithAndWithoutTheVariablesDoNotRestartAServiceInTurn(t *testing.T) {
-	const services = `a: {image: a, environment: {V: "${URL}"}}}` + "\ninclude: [{path: one.yaml, env_file: one.env}]\nvolumes: {"
-	c, key := cluster{}, api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
-	c.apply(t, services, "URL=redis://u:first@db")
-	c.apply(t, services)
-	want := c[key].Clone()
+func TestAppliesWithAndWithoutTheVariablesChangeNoSpec(t *testing.T) {
+	const services = `a: {image: "a:${TAG}", labels: {caddy: "${HOST}", caddy.reverse_proxy: "{{upstreams 80}}"},
+  environment: {V: "${URL}", GREETING: "hello ${WHO}", KEY_TOKEN: "${STRIPE}", HOOK: "https://x/?k=${STRIPE}"}},
+db: {image: db, environment: ["POSTGRES_USER=${DB_USER}", "POSTGRES_PASSWORD=${DB_PASSWORD}", MODE, MAIL_TOKEN,
+  "SELF=postgres://${DB_USER}:${DB_PASSWORD}@db"]}}
+include: [{path: one.yaml, env_file: other.env}]
+volumes: {`
+	all := []string{
+		"TAG=7", "HOST=a.test", "URL=redis://u:first@db", "WHO=you", "STRIPE=a-very-long-token", "DB_USER=postgres", "DB_PASSWORD=postgres",
+		"MODE=fast", "MAIL_TOKEN=another-long-token",
+	}
+	c := cluster{}
+	c.applyAll(t, services, all...)
+	want := maps.Clone(c)
 
-	for _, variable := range []string{"URL=redis://u:first@db", "", "URL=redis://u:second@db", ""} {
-		value := c.apply(t, services, strings.Fields(variable)...)
-		if !maps.Equal(c[key], want) || (variable != "" && variable != "URL="+value) {
-			t.Errorf("with %q, the value is %q and the spec %v; want the spec %v", variable, value, c[key], want)
+	for i, variables := range [][]string{nil, nil, all, all[:2], nil} {
+		if gone := c.applyAll(t, services, variables...); len(gone) > 0 {
+			t.Errorf("apply %d prunes %v", i, gone)
 		}
+		for key := range want {
+			if !secret.Is(key) && !maps.Equal(c[key], want[key]) {
+				t.Errorf("apply %d changes %s to\n%v\nfrom\n%v", i, key, c[key], want[key])
+			}
+		}
+	}
+	if text := fmt.Sprint(c[config.Key("p", inventory)]); strings.Contains(text, "first") || strings.Contains(text, "long-token") {
+		t.Errorf("the inventory has a secret: %s", text)
+	}
+}
+
+func TestAValueFollowsItsFileAndItsVariableInTurn(t *testing.T) {
+	c := cluster{}
+	for i, step := range []struct{ written, variable, want string }{
+		{"db://u:${WORD}@one", "WORD=first", "db://u:first@one"},
+		{"db://u:${WORD}@one", "", "db://u:first@one"},
+		{"db://u:${WORD}@one", "WORD=second", "db://u:second@one"},
+		{"db://u:${WORD}@two", "", "db://u:second@two"},
+		{"db://u:${WORD}@two", "WORD=third", "db://u:third@two"},
+		{"${PLAIN}", "PLAIN=one", "one"},
+		{"${PLAIN} more", "", "one more"},
+		{"${PLAIN}", "PLAIN=", ""},
+		{"${PLAIN}", "", ""},
+	} {
+		if got := c.apply(t, `a: {image: a, environment: {V: "`+step.written+`"}}`, strings.Fields(step.variable)...); got != step.want {
+			t.Errorf("step %d, %v: got %q", i, step, got)
+		}
+	}
+}
+
+func TestAVariableThatStandsInNoSpecIsNotRemembered(t *testing.T) {
+	c := cluster{}
+	c.applyAll(t, `a: {image: a, build: {context: ., args: {NPM: "${NPM}"}}}`, "NPM=only-for-the-build")
+	if text := fmt.Sprint(c); strings.Contains(text, "only-for-the-build") {
+		t.Errorf("the cluster has %s", text)
 	}
 }
 
@@ -170,7 +220,7 @@ func TestAVariableOfDotEnvThatLacksAPartKeepsItsStoredValue(t *testing.T) {
 	first, _ := c.plan(t, services, Options{Cluster: c, EnvFiles: []string{file}, Environment: []string{"WORD=hidden"}})
 	maps.Copy(c, first.Objects)
 	second, _ := c.plan(t, services, Options{Cluster: c, EnvFiles: []string{file}})
-	if got := second.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app + "env.V"); got != referenceTo("URL") {
+	if got := second.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app + "env.V"); got != referenceTo("a.V") {
 		t.Errorf("got %q, want the stored value", got)
 	}
 }

@@ -48,14 +48,15 @@ type variables struct {
 	given   map[string]string // for variables without a value: an answer, or a reference to a generated or stored value
 	kept    map[string]bool   // the variables without a value that get their stored one
 	used    map[string]string // the values of the other variables that the files name
+	// last is the origin of the text that was substituted last, and origins has those that originMark refers to.
+	last    origin
+	origins []origin
 	// lacks has the variables that are not set, and so are missing from a value: by the name of a variable of .env, or by SERVICE.NAME
-	// for a service's environment. lastLacks has those of the text that was substituted last.
-	lacks     map[string][]string
-	lastLacks []string
-	// lastSecret is a variable with a secret value in that text, or "".
-	lastSecret string
-	// deployed has by SERVICE.NAME the deployed texts that give the same value as the files.
-	deployed map[string]string
+	// for a service's environment.
+	lacks map[string][]string
+	// These have texts of the services' environments, by SERVICE.NAME: as in the files, as in the new spec, and as in the deployed one
+	// if that gives the same value.
+	templates, written, deployed map[string]string
 	// ofIncludes holds the variables that are set for some included file.
 	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
@@ -71,7 +72,8 @@ type variables struct {
 
 func newVariables(project *Project, home string) variables {
 	return variables{
-		project: project, home: home, absolute: map[string]bool{}, lacks: map[string][]string{}, deployed: map[string]string{},
+		project: project, home: home, absolute: map[string]bool{}, lacks: map[string][]string{},
+		templates: map[string]string{}, written: map[string]string{}, deployed: map[string]string{},
 		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
@@ -106,7 +108,7 @@ func substitute(text string, lookUp template.Mapping) (string, error) {
 }
 
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
-	v.lastLacks, v.lastSecret = nil, ""
+	v.last = origin{template: text}
 	out, err := substitute(text, func(name string) (string, bool) {
 		value, ok := lookUp(name)
 		v.expanded += len(value)
@@ -119,17 +121,23 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			v.keepAll(lacks)
 			return v.keep(name), true
 		}
-		v.lastLacks = append(v.lastLacks, v.lacks[name]...)
+		v.last.lacks = append(v.last.lacks, v.lacks[name]...)
 
 		if ok {
 			v.used[name] = value
 		}
 		if value != "" && confidential(name) {
 			v.remember(name, value)
-			v.lastSecret = name
+			v.last.secret = name
 		}
-		if ok || regexp.MustCompile(`\{`+regexp.QuoteMeta(name)+`:?[-+]`).MatchString(text) {
-			return value, ok
+		if ok {
+			return value, true
+		}
+		if regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`).MatchString(text) {
+			if v.survives(name) {
+				v.project.note("%s is not set, so the default in the files replaces its stored value", name)
+			}
+			return "", false
 		}
 		// The parser also evaluates the B of ${A:-${B}} if A has a value.
 		marked, failed := template.SubstituteWithOptions(text, func(other string) (string, bool) {
@@ -143,7 +151,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		}
 		value = v.supply(name)
 		if _, answered := v.used[name]; value == "" && !answered && isMeantAsVariable(name, text) {
-			v.lastLacks = append(v.lastLacks, name)
+			v.last.lacks = append(v.last.lacks, name)
 		}
 		return value, value != ""
 	})
@@ -260,6 +268,10 @@ func (p *conversion) store(name, value string) {
 		return
 	}
 	p.passwords()[api.Child(secret.Generate, name)] = api.Int(32)
+	if slices.Contains(p.vars.stored().names, name) {
+		p.note("%s is not set, and keeps its stored value", name)
+		return
+	}
 	p.note("%s is not set, so it is generated once; see `peer secret reveal %s/%s %[1]s`", name, p.Namespace, variablesSecret)
 }
 
@@ -298,9 +310,9 @@ func (s *service) environment() {
 	}
 
 	for _, name := range s.out.Keys(app + "env") {
-		if old, isSame := s.vars.deployed[s.in.Name+"."+name]; isSame {
-			s.out[api.Child(app+"env", name)] = api.Str(old)
-		}
+		path, at := api.Child(app+"env", name), s.in.Name+"."+name
+		s.vars.written[at] = cmp.Or(s.vars.deployed[at], s.out.String(path))
+		s.out[path] = api.Str(s.vars.written[at])
 	}
 }
 

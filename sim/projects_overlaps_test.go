@@ -177,19 +177,19 @@ func TestADeployWhoseAppIsStoppedBeforeItFailsHasNotWorked(t *testing.T) {
 	}
 }
 
-func TestAnUndoneDeployEmptiesNoVariableOfTheNext(t *testing.T) {
+func TestAnUndoneDeployLeavesNoVariablesForTheNext(t *testing.T) {
 	inventory := func(values string) string {
 		return fmt.Sprintf("{kind: Config, name: %s, spec: {values: {%s}}}", config.Inventory, values)
 	}
 	f := newFollowing(t, migrated(built(0), "")+inventory("objects: old"))
 	f.runRounds(2)
 	f.broken = 1
-	f.ship(f.leader(), migrated(built(1), "")+inventory("objects: new, emptied: MAIL_TOKEN"))
+	f.ship(f.leader(), migrated(built(1), "")+inventory("objects: new, variables: failed"))
 	f.after(3, 0, []int{0, 0})
 
 	o, _ := f.leader().core.Cluster(nil).Object(config.Key(api.DefaultNamespace, config.Inventory))
-	if o.Fields.Has(config.InventoryEmptied) || o.Fields.String("spec.values.objects") != "new" {
-		t.Errorf("the inventory is %v, want the new objects and no emptied variable", o.Fields)
+	if o.Fields.Has(config.InventoryVariables) || o.Fields.String("spec.values.objects") != "new" {
+		t.Errorf("the inventory is %v, want the new objects and no variables", o.Fields)
 	}
 }
 

@@ -24,9 +24,8 @@ func Kind() lifecycle.Kind {
 // Inventory is the name of the config in which a Compose project lists its objects.
 const Inventory = "compose-objects"
 
-// InventoryEmptied is its field with the variables that were empty in the last apply, so that they get no stored value in the next. Such
-// values stay in the secret, since the specs of earlier revisions refer to them.
-const InventoryEmptied = "spec.values.emptied"
+// InventoryVariables is its field that describes the variables of the last apply, for a later one that lacks them.
+const InventoryVariables = "spec.values.variables"
 
 // Key returns the key of a config.
 func Key(namespace, name string) api.Key {

@@ -79,7 +79,7 @@ func (r Revision) Fail(c *peer.Core, reason string, goBack bool) (Change, *api.E
 			}
 			change.Edits = append(change.Edits, edit)
 		}
-		change.Edits = append(change.Edits, r.undoEmptied()...)
+		change.Edits = append(change.Edits, r.undoVariables()...)
 	}
 
 	for _, p := range r.updatesOnTrial() {
@@ -108,10 +108,10 @@ func (r Revision) undoable() []Part {
 
 func (p Part) isInventory() bool { return p.Key == config.Key(p.Key.Namespace, config.Inventory) }
 
-// undoEmptied returns the edits that restore the inventories' lists of empty variables, so that later deploys don't empty these again.
-func (r Revision) undoEmptied() (edits []peer.Edit) {
+// undoVariables returns the edits that restore the inventories' variables, so that later deploys don't bring the failed values back.
+func (r Revision) undoVariables() (edits []peer.Edit) {
 	for _, p := range r.Parts {
-		if !p.isInventory() || !slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return op.Path == config.InventoryEmptied }) {
+		if !p.isInventory() || !slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return op.Path == config.InventoryVariables }) {
 			continue
 		}
 		before, fault := rollback.Undo(p.Key, p.History, p.Rev)
@@ -120,10 +120,10 @@ func (r Revision) undoEmptied() (edits []peer.Edit) {
 		}
 
 		edit := p.patch()
-		if list, had := before.Fields[config.InventoryEmptied]; had {
-			edit.Fields[config.InventoryEmptied] = list
+		if list, had := before.Fields[config.InventoryVariables]; had {
+			edit.Fields[config.InventoryVariables] = list
 		} else {
-			edit.Unset = []string{config.InventoryEmptied}
+			edit.Unset = []string{config.InventoryVariables}
 		}
 		edits = append(edits, edit)
 	}
