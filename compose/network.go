@@ -34,6 +34,7 @@ func (s *service) network() {
 	}
 	s.ports()
 	convertSleep(s)
+	convertErrorPage(s)
 	for _, e := range take(&s.in.Expose) { // others reach all ports anyway, so ranges need no names
 		if port, err := strconv.Atoi(strings.TrimRight(e, "/tcpud")); err == nil {
 			s.listen(port)

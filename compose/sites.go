@@ -87,6 +87,7 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 func (s *service) site(name string, tls bool) api.Fields {
 	site := s.object(siteKey(s.Namespace, name), "the host "+name)
 	site["spec.hosts"] = api.List(name)
+	s.giveErrorPage(site)
 
 	if email := s.source.Environment["ACME_EMAIL"]; tls && email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)
