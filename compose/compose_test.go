@@ -40,9 +40,10 @@ func read(t *testing.T, services string, o Options) (*Project, error) {
 	dir := t.TempDir()
 	for name, content := range map[string]string{"compose.yaml": "services: {" + services + "}", "large": "", "tls.key": "PRIVATE KEY-----", ".env.live": "A=b\nAPP_KEY=a-very-long-key",
 		"one.yaml": `services: {one: {image: a, environment: {A: "${DB_PASSWORD}"}}}`, "one.env": "DB_PASSWORD=a-very-long-password",
-		"linked.env":   "V=postgres://shop:${WORD}@db/shop",
-		"other.env":    "OTHER=1",
+		"linked.env": "V=postgres://shop:${WORD}@db/shop",
+		"other.env":  "OTHER=1", "host.env": "BASE=https://${HOST}/",
 		"password.env": "V=postgres://shop:${WORD_PASSWORD}@db/shop",
+		"other.yaml":   `services: {other: {image: a, environment: {A: "${OTHER}"}}}`,
 		"two.yaml":     `services: {two: {image: a, environment: {A: "${DB_PASSWORD}"}}}`} {
 		os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644)
 	}

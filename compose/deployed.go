@@ -9,10 +9,11 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
 )
 
-// followDeployed compares the services' variables with the deployed ones that refer to the project's secret. One that lacks a variable,
-// and would lose a stored value with it, stays as deployed. So does one with an equal value, since another reference would restart it.
+// followDeployed reads the services' deployed variables. A value that lacks a variable, and would lose a stored value with it, stays
+// as deployed.
 func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 	if len(p.vars.stored().names) == 0 {
 		return nil
@@ -31,26 +32,69 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 					service, name, lacks[0])
 				s.Environment[name] = &old
 				p.vars.keepAll(append(lacks, referredTo(old)...))
-			} else if old != text && (p.vars.resolve(old) == text || slices.Contains(p.vars.stored().Equal, fingerprint(at, old, text))) {
-				p.vars.deployed[at] = old
 			}
+			p.vars.deployed[at] = old
 		}
 	}
 	return nil
 }
 
+// settleReferences chooses among the ways to refer to the secret that give a service the same value. A change would restart it, so that
+// is the deployed one, or else the one that an apply without the variables writes.
+func (p *conversion) settleReferences() {
+	inSecret := p.inSecret()
+	for service, s := range p.source.Services {
+		fields := p.Objects[p.workload(s)]
+		for name, written := range fields.Map(p.environmentPath(s)) {
+			at, path := service+"."+name, api.Child(p.environmentPath(s), name)
+			old := p.vars.deployed[at]
+			if old == written {
+				continue
+			}
+
+			if reference.MatchString(old) && p.vars.resolve(old) == value(s.Environment[name]) {
+				fields[path] = api.Str(old)
+			} else if other, ok := p.withoutVariables(p.vars.templates[at], inSecret); ok {
+				fields[path] = api.Str(other)
+			}
+		}
+	}
+}
+
+// withoutVariables returns a template with references to its variables in the secret. It fails if there are none, or if the result would
+// show a password.
+func (p *conversion) withoutVariables(template string, inSecret []string) (text string, ok bool) {
+	isAmbiguous := false
+	text, err := substitute(template, func(name string) (string, bool) {
+		value, set := p.vars.used[name]
+		_, isPlain := p.memory[name]
+		isAmbiguous = isAmbiguous || p.vars.ofIncludes[name] || len(p.vars.lacks[name]) > 0
+		if (set && !isPlain && slices.Contains(inSecret, name)) || p.vars.kept[name] || p.vars.given[name] == referenceTo(name) {
+			return referenceTo(name), true
+		}
+		return value, set
+	})
+
+	text = p.vars.fallback.conceal(p.vars.conceal(text))
+	rest := api.Fields{app + "env.REST": api.Str(reference.ReplaceAllString(text, ""))}
+	return text, err == nil && !isAmbiguous && reference.MatchString(text) && len(pod.PlainPasswords(rest)) == 0
+}
+
+// environmentPath returns the path of a service's variables in its workload.
+func (p *conversion) environmentPath(s types.ServiceConfig) string {
+	if p.hostOf(s).Name != s.Name {
+		return api.Child("spec.containers", guestContainer(s.Name)) + ".env"
+	}
+	return app + "env"
+}
+
 // deployedEnvironment returns the variables that a service's container has in the cluster. For a service that is not deployed, it
 // returns references to the values that were stored under its name.
 func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types.ServiceConfig) (map[string]string, error) {
-	host, at := p.hostOf(s).Name, app+"env"
-	if host != s.Name {
-		at = api.Child("spec.containers", guestContainer(s.Name)) + ".env"
-	}
-
 	for _, kind := range []string{"Deployment", "Job"} {
-		old, err := get(ctx, c, api.Key{Kind: kind, Namespace: Namespace(p.source.Name), Name: nameOf(host)})
+		old, err := get(ctx, c, api.Key{Kind: kind, Namespace: Namespace(p.source.Name), Name: nameOf(p.hostOf(s).Name)})
 		if old != nil || err != nil {
-			return api.Fields(old.GetFields()).Map(at), err
+			return api.Fields(old.GetFields()).Map(p.environmentPath(s)), err
 		}
 	}
 
@@ -65,7 +109,7 @@ func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types
 
 // newlyMissing returns those of some missing variables that were not empty in the last apply too.
 func (v *variables) newlyMissing(names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return v.stored().wasEmpty(name) })
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return v.stored().memory.wasEmpty(name) })
 }
 
 func (v *variables) keepAll(names []string) {

@@ -193,7 +193,7 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 	p.vars.passOn(s.Name, own, p.source.Environment)
 	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Lacks: map[string][]string{}}
 	r.Outer = func(name string) (string, bool) {
-		if text, ok := p.source.Environment[name]; ok {
+		if text, ok := p.variable(name); ok {
 			return text, true
 		}
 		return value(own[name]), own[name] != nil

@@ -14,71 +14,70 @@ import (
 // maxRemembered is the size of the values in a memory, which has to fit into the inventory.
 const maxRemembered = 16 << 10
 
-// memory is the part of the inventory that lets a later apply do without the variables. It holds no secret.
-type memory struct {
-	// Values has the variables that stand in specs in clear text, and "" for those that were empty. An empty one gets no value from
-	// the secret, where that stays since the specs of earlier revisions refer to it.
-	Values map[string]string `json:"values,omitempty"`
-	// Equal has a fingerprint for each deployed value that an apply without the variables would write in another way.
-	Equal []string `json:"equal,omitempty"`
-}
+// memory is the part of the inventory that lets a later apply do without the variables. It has those that stand in specs in clear text,
+// and "" for those that were empty. An empty one gets no value from the secret, where that stays for the specs of earlier revisions.
+type memory map[string]string
 
 // memoryOf returns the memory of an inventory. It is empty if a person has damaged it.
 func memoryOf(inventory api.Fields) memory {
 	var m memory
 	if json.Unmarshal([]byte(inventory.String(config.InventoryVariables)), &m) != nil {
-		return memory{}
+		return nil
 	}
 	return m
 }
 
 func (m memory) addTo(inventory api.Fields) {
-	if len(m.Values) > 0 || len(m.Equal) > 0 {
+	if len(m) > 0 {
 		text, _ := json.Marshal(m) // strings marshal
 		inventory[config.InventoryVariables] = api.Str(string(text))
 	}
 }
 
 func (m memory) wasEmpty(name string) bool {
-	value, known := m.Values[name]
+	value, known := m[name]
 	return known && value == ""
 }
 
-// fingerprint stands for the fact that two ways to write a service's variable give the same value.
-func fingerprint(at, deployed, other string) string {
-	return config.Version(at + "\x00" + deployed + "\x00" + other)
+// inSecret returns the names of the values that the project's secret has after the apply, without new generated ones.
+func (p *conversion) inSecret() []string {
+	return slices.Concat(p.vars.stored().names, p.Objects[secret.Key(p.Namespace, variablesSecret)].Keys(secret.Values))
 }
 
-// remember fills the project's memory, once all objects are converted.
+// remember fills the project's memory, once all objects are converted. It keeps the variables that this apply has not met, since their
+// services may not be selected.
 func (p *conversion) remember() {
-	inSecret := slices.Concat(p.vars.stored().names, p.Objects[secret.Key(p.Namespace, variablesSecret)].Keys(secret.Values))
-	p.memory.Values = p.plainValues(inSecret)
-	if len(inSecret) == 0 && p.Objects[secret.Key(p.Namespace, variablesSecret)] == nil {
-		return
+	p.memory = memory{}
+	for name, value := range p.vars.stored().memory {
+		if _, met := p.vars.used[name]; !met && !p.vars.defaulted[name] && !p.vars.kept[name] {
+			p.memory[name] = value
+		}
 	}
-	for _, name := range p.emptyVariables() {
-		p.memory.Values[name] = ""
+	for _, lacks := range p.vars.lacks {
+		for _, name := range lacks {
+			if _, met := p.vars.used[name]; !met && !p.vars.kept[name] {
+				p.memory[name] = ""
+			}
+		}
 	}
 
-	withoutVariables := func(name string) (string, bool) {
-		value, set := p.vars.used[name]
-		_, isPlain := p.memory.Values[name]
-		if (set && !isPlain && slices.Contains(inSecret, name)) || p.vars.kept[name] || p.vars.given[name] == referenceTo(name) {
-			return referenceTo(name), true
-		}
-		return value, set
-	}
-	for at, written := range p.vars.written {
-		other, err := substitute(p.vars.templates[at], withoutVariables)
-		if err == nil && other != written && reference.MatchString(other) && len(p.vars.newlyMissing(p.vars.lacks[at])) == 0 {
-			p.memory.Equal = append(p.memory.Equal, fingerprint(at, written, other))
+	isPlain, size := p.plainTest(), 0
+	for name, value := range p.vars.used {
+		if value == "" || isPlain(name, value) {
+			p.memory[name] = value
 		}
 	}
-	slices.Sort(p.memory.Equal)
+	for _, name := range slices.Sorted(maps.Keys(p.memory)) {
+		size += len(name + p.memory[name])
+		if size > maxRemembered || p.vars.ofIncludes[name] { // each included file may have its own value
+			delete(p.memory, name)
+		}
+	}
 }
 
-// plainValues returns the variables whose values can be read in the objects anyway. One that is also in the secret must be a whole field.
-func (p *conversion) plainValues(inSecret []string) map[string]string {
+// plainTest returns a function that reports whether the value of a variable can be read in the objects anyway, or its last one could.
+// One that is also in the secret must be a whole field.
+func (p *conversion) plainTest() func(name, value string) bool {
 	var fields []string
 	for key, object := range p.Objects {
 		if !secret.Is(key) {
@@ -86,33 +85,12 @@ func (p *conversion) plainValues(inSecret []string) map[string]string {
 		}
 	}
 
-	plain, size := map[string]string{}, 0
-	for _, name := range slices.Sorted(maps.Keys(p.vars.used)) {
-		value := p.vars.used[name]
-		isShown := func(field string) bool {
-			return field == api.Str(value) || (!slices.Contains(inSecret, name) && strings.Contains(field, strings.Trim(api.Str(value), `"`)))
+	inSecret := p.inSecret()
+	return func(name, value string) bool {
+		if confidential(name) || slices.Contains(inSecret, name) {
+			return !confidential(name) && slices.Contains(fields, api.Str(value))
 		}
-		if value == "" || confidential(name) || size+len(name+value) > maxRemembered {
-			continue
-		}
-		if value == p.vars.stored().Values[name] || slices.ContainsFunc(fields, isShown) { // its service may not be selected
-			plain[name], size = value, size+len(name+value)
-		}
+		shows := func(field string) bool { return strings.Contains(field, strings.Trim(api.Str(value), `"`)) }
+		return p.vars.stored().memory[name] != "" || slices.ContainsFunc(fields, shows)
 	}
-	return plain
-}
-
-// emptyVariables returns the variables that are empty now, and the stored ones that stay so.
-func (p *conversion) emptyVariables() []string {
-	stored := p.vars.stored()
-	names := slices.Collect(maps.Keys(p.vars.used))
-	for _, name := range stored.names {
-		if stored.wasEmpty(name) && p.source.Environment[name] == "" {
-			names = append(names, name)
-		}
-	}
-	for _, lacks := range p.vars.lacks {
-		names = append(names, lacks...)
-	}
-	return slices.DeleteFunc(names, func(name string) bool { return p.vars.used[name] != "" || p.vars.kept[name] })
 }

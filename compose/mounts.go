@@ -290,8 +290,12 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 		key, f.single = secret.Key(s.Namespace, variablesSecret), d.Environment
 		s.store(d.Environment, s.source.Environment[d.Environment])
 	default:
-		if _, set := s.source.Environment[d.Environment]; d.Environment != "" && !set {
-			s.note("%s is not set, and so is empty; set it in .env", d.Environment)
+		if d.Environment != "" {
+			var set bool
+			d.Content, set = s.variable(d.Environment)
+			if !set {
+				s.note("%s is not set, and so is empty; set it in .env", d.Environment)
+			}
 		}
 		f.content = map[string]string{f.single: strings.Join(s.plain(field, d.Content), "")}
 	}

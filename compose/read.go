@@ -126,7 +126,7 @@ func Read(ctx context.Context, o Options) (*Project, error) {
 
 func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, error) {
 	p := newConversion(from)
-	p.building, p.beside = o.Build != nil, o.Beside
+	p.building, p.hasCluster, p.beside = o.Build != nil, o.Cluster != nil, o.Beside
 	p.vars.ask = o.Ask
 	err := p.load(ctx, o)
 	if err == nil {
@@ -172,7 +172,9 @@ type conversion struct {
 	lines     settingLines
 	errs      []error
 	building  bool
-	builds    []Build
+	// hasCluster means that the deployed objects are known.
+	hasCluster bool
+	builds     []Build
 	// takingOver means that images and external volumes are about to come from Docker.
 	takingOver bool
 }
@@ -231,6 +233,9 @@ func (p *conversion) convert(without []string) error {
 	}
 	p.storeUsed()
 	p.remember()
+	if p.hasCluster {
+		p.settleReferences()
+	}
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
 	}

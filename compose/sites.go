@@ -89,9 +89,12 @@ func (s *service) site(name string, tls bool) api.Fields {
 	site["spec.hosts"] = api.List(name)
 	s.giveErrorPage(site)
 
-	if email := s.source.Environment["ACME_EMAIL"]; tls && email != "" {
+	if !tls {
+		return site
+	}
+	if email, _ := s.variable("ACME_EMAIL"); email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)
-	} else if tls {
+	} else {
 		s.omit("labels", "%s has HTTP only; for a certificate, set ACME_EMAIL in .env, which accepts the terms of Let's Encrypt", name)
 	}
 	return site

@@ -19,8 +19,8 @@ import (
 
 // storedVariables describes the values that earlier applies have left in the cluster.
 type storedVariables struct {
-	names []string // of the values in the project's secret
-	memory
+	names  []string // of the values in the project's secret
+	memory memory
 }
 
 // storedIn returns a function that reads the stored variables once, and records a failure in v. It finds none in a nil cluster, and
@@ -59,20 +59,32 @@ func readStored(ctx context.Context, c Cluster, namespace string) (storedVariabl
 func (v *variables) survives(name string) bool {
 	stored := v.stored()
 	ambiguous := v.ofIncludes[name] || slices.Contains(stored.names, name+".2")
-	isKnown := slices.Contains(stored.names, name) || stored.Values[name] != ""
-	return isKnown && !stored.wasEmpty(name) && !ambiguous
+	isKnown := slices.Contains(stored.names, name) || stored.memory[name] != ""
+	return isKnown && !stored.memory.wasEmpty(name) && !ambiguous
 }
 
 // keep returns the stored value of a variable, or a reference to it if it is secret.
 func (v *variables) keep(name string) string {
 	v.project.note("%s is not set, and keeps its stored value; %[1]s= empties it", name)
-	if plain := v.stored().Values[name]; plain != "" {
+	if plain := v.stored().memory[name]; plain != "" {
 		v.used[name] = plain
 		return plain
 	}
 
 	v.kept[name] = true
 	return referenceTo(name)
+}
+
+// variable returns a variable that is read outside of the Compose files, or else its stored value if that is not secret.
+func (p *conversion) variable(name string) (string, bool) {
+	if text, set := p.source.Environment[name]; set {
+		p.vars.used[name] = text
+		return text, true
+	}
+	if p.vars.stored().memory[name] != "" {
+		return p.vars.keep(name), true
+	}
+	return "", false
 }
 
 // passOn records the variables that a service passes on under their own names, and gives the missing ones their stored values.

@@ -84,8 +84,12 @@ func TestAStoredVariableFollowsItsLastValue(t *testing.T) {
 	}
 }
 
-// forgetOwnNames leaves the secret as version 0.3.0 wrote it: with whole values alone.
+// forgetOwnNames leaves service a and the secret as version 0.3.0 wrote them: with a whole value alone.
 func (c cluster) forgetOwnNames() {
+	spec := c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]
+	for _, name := range spec.Keys(app + "env") {
+		spec[api.Child(app+"env", name)] = api.Str(referenceTo("a." + name))
+	}
 	maps.DeleteFunc(c[secret.Key("p", variablesSecret)], func(path, _ string) bool { return !strings.Contains(path, "a.V") })
 }
 
@@ -134,14 +138,14 @@ func TestAnEmptyValueBesideAMissingVariableIsApplied(t *testing.T) {
 
 func TestAppliesWithAndWithoutTheVariablesChangeNoSpec(t *testing.T) {
 	const services = `a: {image: "a:${TAG}", labels: {caddy: "${HOST}", caddy.reverse_proxy: "{{upstreams 80}}"},
-  environment: {V: "${URL}", GREETING: "hello ${WHO}", KEY_TOKEN: "${STRIPE}", HOOK: "https://x/?k=${STRIPE}"}},
+  env_file: host.env, environment: {V: "${URL}", GREETING: "hello ${WHO}", KEY_TOKEN: "${STRIPE}", HOOK: "https://x/?k=${STRIPE}"}},
 db: {image: db, environment: ["POSTGRES_USER=${DB_USER}", "POSTGRES_PASSWORD=${DB_PASSWORD}", MODE, MAIL_TOKEN,
   "SELF=postgres://${DB_USER}:${DB_PASSWORD}@db"]}}
 include: [{path: one.yaml, env_file: other.env}]
 volumes: {`
 	all := []string{
 		"TAG=7", "HOST=a.test", "URL=redis://u:first@db", "WHO=you", "STRIPE=a-very-long-token", "DB_USER=postgres", "DB_PASSWORD=postgres",
-		"MODE=fast", "MAIL_TOKEN=another-long-token",
+		"MODE=fast", "ACME_EMAIL=ops@a.test", "MAIL_TOKEN=another-long-token",
 	}
 	c := cluster{}
 	c.applyAll(t, services, all...)
@@ -178,6 +182,42 @@ func TestAValueFollowsItsFileAndItsVariableInTurn(t *testing.T) {
 		if got := c.apply(t, `a: {image: a, environment: {V: "`+step.written+`"}}`, strings.Fields(step.variable)...); got != step.want {
 			t.Errorf("step %d, %v: got %q", i, step, got)
 		}
+	}
+}
+
+func TestAWholeValueKeepsItsReferenceWhileItsVariableIsSet(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "db://u:${WORD}@db"}}`
+	c, key := cluster{}, api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
+	c.apply(t, services, "WORD=first")
+	c.forgetOwnNames()
+	if got := c.apply(t, services, "WORD=second"); got != "db://u:second@db" || c[key].String(app+"env.V") != referenceTo("a.V") {
+		t.Errorf("the value is %q, and the spec %v", got, c[key])
+	}
+}
+
+func TestAPasswordBesideAStoredVariableStaysOutOfTheSpec(t *testing.T) {
+	c := cluster{}
+	c.apply(t, `a: {image: a, environment: {V: "db://u:literal@db/?k=${A_PASS}"}}`, "A_PASS=short")
+	if spec := fmt.Sprint(c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]); strings.Contains(spec, "literal") {
+		t.Errorf("the spec is %s", spec)
+	}
+}
+
+func TestTheVariablesOfAServiceThatIsLeftOutAreNotForgotten(t *testing.T) {
+	const services = `a: {image: a, profiles: [jobs], environment: [V]}, b: {image: b}`
+	c := cluster{}
+	c.applyAll(t, services, "COMPOSE_PROFILES=jobs", "V=mail")
+	c.applyAll(t, services)
+	if got := c.apply(t, services, "COMPOSE_PROFILES=jobs"); got != "mail" {
+		t.Errorf("got %q, want mail", got)
+	}
+}
+
+func TestTheVariablesOfIncludedFilesAreNotRemembered(t *testing.T) {
+	c := cluster{}
+	c.applyAll(t, `a: {image: a}}`+"\ninclude: [{path: other.yaml, env_file: other.env}]\nvolumes: {")
+	if got := memoryOf(c[config.Key("p", inventory)]); len(got) > 0 {
+		t.Errorf("the memory is %v, although each included file may have another value", got)
 	}
 }
 
@@ -220,8 +260,9 @@ func TestAVariableOfDotEnvThatLacksAPartKeepsItsStoredValue(t *testing.T) {
 	first, _ := c.plan(t, services, Options{Cluster: c, EnvFiles: []string{file}, Environment: []string{"WORD=hidden"}})
 	maps.Copy(c, first.Objects)
 	second, _ := c.plan(t, services, Options{Cluster: c, EnvFiles: []string{file}})
-	if got := second.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app + "env.V"); got != referenceTo("a.V") {
-		t.Errorf("got %q, want the stored value", got)
+	key := api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
+	if got := second.Objects[key].String(app + "env.V"); !reference.MatchString(got) || strings.Contains(got, ":@") {
+		t.Errorf("got %q, want a reference to the stored value", got)
 	}
 }
 

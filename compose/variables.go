@@ -54,9 +54,11 @@ type variables struct {
 	// lacks has the variables that are not set, and so are missing from a value: by the name of a variable of .env, or by SERVICE.NAME
 	// for a service's environment.
 	lacks map[string][]string
-	// These have texts of the services' environments, by SERVICE.NAME: as in the files, as in the new spec, and as in the deployed one
-	// if that gives the same value.
-	templates, written, deployed map[string]string
+	// templates has the texts of the services' environments as the files write them, and deployed has them as the cluster has them.
+	// The keys are SERVICE.NAME.
+	templates, deployed map[string]string
+	// defaulted holds the variables that are not set, and have a default.
+	defaulted map[string]bool
 	// ofIncludes holds the variables that are set for some included file.
 	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
@@ -73,7 +75,7 @@ type variables struct {
 func newVariables(project *Project, home string) variables {
 	return variables{
 		project: project, home: home, absolute: map[string]bool{}, lacks: map[string][]string{},
-		templates: map[string]string{}, written: map[string]string{}, deployed: map[string]string{},
+		templates: map[string]string{}, defaulted: map[string]bool{}, deployed: map[string]string{},
 		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
@@ -134,7 +136,8 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			return value, true
 		}
 		if regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`).MatchString(text) {
-			if v.survives(name) {
+			v.defaulted[name] = true
+			if v.stored().memory[name] != "" {
 				v.project.note("%s is not set, so the default in the files replaces its stored value", name)
 			}
 			return "", false
@@ -307,12 +310,6 @@ func (s *service) environment() {
 			}
 		}
 		s.out[at] = api.Str(text)
-	}
-
-	for _, name := range s.out.Keys(app + "env") {
-		path, at := api.Child(app+"env", name), s.in.Name+"."+name
-		s.vars.written[at] = cmp.Or(s.vars.deployed[at], s.out.String(path))
-		s.out[path] = api.Str(s.vars.written[at])
 	}
 }
 
