@@ -90,9 +90,33 @@ type transports struct {
 // Do sends a request of package connect.
 func (t *transports) Do(r *http.Request) (*http.Response, error) {
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/connect+") {
-		return t.opener.RoundTrip(r)
+		return t.opener.RoundTrip(cancelable(r))
 	}
 	return t.calls.RoundTrip(r)
+}
+
+// cancelable returns a request whose stream ends with its context. Once the answer has begun, net/http ignores the context
+// for as long as it waits for more of the request's body.
+func cancelable(r *http.Request) *http.Request {
+	if r.Body == nil || r.Body == http.NoBody || r.GetBody != nil { // the body is complete
+		return r
+	}
+
+	body, request := r.Body, *r
+	request.Body = watchedBody{body, context.AfterFunc(r.Context(), func() { body.Close() })}
+	return &request
+}
+
+// watchedBody is the body of a request that the end of a context closes.
+type watchedBody struct {
+	io.ReadCloser
+	unwatch func() bool
+}
+
+// Close implements io.Closer.
+func (b watchedBody) Close() error {
+	b.unwatch()
+	return b.ReadCloser.Close()
 }
 
 // metricsLimit bounds how much of a peer's metrics is read, in bytes.
