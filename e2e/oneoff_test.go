@@ -98,9 +98,43 @@ func TestOneOffCommands(t *testing.T) {
 		says(t, c.must(t, 2, "run", "--like", "shop/web", "hello", "--get", "http://db:8080/"), "hello from db")
 	})
 
+	t.Run("a signal to peer reaches the command and its children", c.signalsReachCommands)
 	t.Run("it gets no visitors, outlasts a deploy, and ends with its command", c.oneOffOutlastsADeploy)
 	t.Run("its pod goes after the end of the peer that took it", c.oneOffGoesWithItsPeer)
 	t.Run("a drain ends it, and says so", c.oneOffEndsInADrain)
+}
+
+func (c *cluster) signalsReachCommands(t *testing.T) {
+	// A shell runs its trap only after the child has ended, so the child must get the signal too.
+	const traps = `trap 'echo got INT; exit' INT; trap 'echo got TERM; exit' TERM; /usr/bin/sh -c 'echo GO; exec /usr/bin/sleep 40'`
+	const deaf = `trap '' INT; /usr/bin/sh -c 'echo $$ >/data/child; echo GO; exec /usr/bin/sleep 40'; echo too late`
+
+	interrupt := func(n int, line, script string, signal syscall.Signal) string {
+		args := append([]string{"--socket", c.lab.Socket(n)}, strings.Fields(line)...)
+		cmd := exec.CommandContext(t.Context(), c.peer, append(args, "--", "/usr/bin/sh", "-c", script)...)
+		var output safeBuffer
+		cmd.Stdout, cmd.Stderr = &output, &output
+		check(t, cmd.Start())
+		until(t, "the command runs", func() bool { return strings.Contains(output.String(), "GO") })
+
+		check(t, cmd.Process.Signal(signal))
+		err := cmd.Wait()
+		if cmd.ProcessState.ExitCode() != 130 || strings.Contains(output.String(), "too late") {
+			t.Errorf("peer %s: %v after %q, want an early end with the exit code 130", line, err, output.String())
+		}
+		return output.String()
+	}
+
+	says(t, interrupt(1, "exec shop/web", traps, syscall.SIGINT), "got INT")
+	says(t, interrupt(2, "exec -i shop/web", traps, syscall.SIGTERM), "got TERM")
+	says(t, interrupt(3, "run --like shop/web", traps, syscall.SIGINT), "got INT")
+	says(t, interrupt(1, "compose run -T -n shop web", traps, syscall.SIGTERM), "got TERM")
+
+	says(t, interrupt(2, "exec shop/web", deaf, syscall.SIGINT), "has not ended")
+	until(t, "the child is killed", func() bool {
+		return strings.Contains(c.must(t, 1, "exec", "shop/web", "--", "/usr/bin/sh", "-c",
+			`read child </data/child; test -d /proc/$child || echo gone`), "gone")
+	})
 }
 
 func (c *cluster) oneOffOutlastsADeploy(t *testing.T) {

@@ -31,6 +31,9 @@ type ExecSpec struct {
 	Stdout, Stderr io.Writer // nil drops the output
 	// Resize delivers the terminal's size, at the start and after each change; may be nil.
 	Resize <-chan TerminalSize
+	// Signals delivers the names of signals for the command's process group; may be nil, and is never closed.
+	// The first one sets KillChildren.
+	Signals <-chan string
 	// User, as USER or USER:GROUP, and WorkDir replace the container's. Env adds variables, as NAME=value. All are optional.
 	User, WorkDir string
 	Env           []string
@@ -97,7 +100,7 @@ func execIn(inside context.Context, r *Runtime, task containerd.Task, id, contai
 	if err := process.Start(starting); err != nil {
 		return 0, r.execFailure(container, e, err)
 	}
-	code, err := r.attend(inside, process, e, stdin, ended)
+	code, err := r.attend(inside, task, process, &e, stdin, ended)
 	if err != nil && e.KillChildren {
 		killSession(process.Pid(), task.Pid())
 	}
@@ -165,8 +168,10 @@ func execIO(e ExecSpec, stdin *stdinReader, pipes string) cio.Creator {
 	return cio.NewCreator(func(s *cio.Streams) { *s = streams })
 }
 
-// attend serves a started command until it ends, and returns its exit code.
-func (r *Runtime) attend(ctx context.Context, process containerd.Process, e ExecSpec, stdin *stdinReader, ended <-chan containerd.ExitStatus) (uint32, error) {
+// attend serves a started command until it ends, and returns its exit code. After a signal, it sets e.KillChildren.
+func (r *Runtime) attend(
+	ctx context.Context, task containerd.Task, process containerd.Process, e *ExecSpec, stdin *stdinReader, ended <-chan containerd.ExitStatus,
+) (uint32, error) {
 	stdinEnded := stdin.ended
 	for {
 		select {
@@ -180,6 +185,11 @@ func (r *Runtime) attend(ctx context.Context, process containerd.Process, e Exec
 				e.Resize = nil
 			} else if err := process.Resize(ctx, uint32(size.Width), uint32(size.Height)); err != nil {
 				r.cfg.Logger.Debug("can't resize a command's terminal", "error", err)
+			}
+		case name := <-e.Signals:
+			e.KillChildren = true
+			if err := signalGroup(ctx, process, task.Pid(), stopSignal(name)); err != nil {
+				r.cfg.Logger.Debug("can't send a signal to a command", "error", err)
 			}
 		case exit := <-ended:
 			if err := ctx.Err(); err != nil {

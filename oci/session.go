@@ -1,10 +1,12 @@
 package oci
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"time"
 
+	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
@@ -27,8 +29,8 @@ type sessionMember struct {
 // Children die before their parents. An orphan would stay a zombie, and count against the container's limit, since few
 // first processes collect orphans. In the last round, parents die too.
 func killSession(leader, first uint32) {
-	if leader == 0 || leader == first || !sameProcessNamespace(leader, first) {
-		return // it has ended, or runs in a sandbox whose processes this kernel doesn't see
+	if !isVisible(leader, first) {
+		return
 	}
 
 	for round := 1; round <= sessionRounds; round++ {
@@ -48,6 +50,20 @@ func killSession(leader, first uint32) {
 		}
 		time.Sleep(sessionPause)
 	}
+}
+
+// signalGroup sends a signal to a command's process group, as a terminal does: a shell acts on a signal only after its
+// child has ended. In a sandbox, only the command gets it. first is the container's first process.
+func signalGroup(ctx context.Context, command containerd.Process, first uint32, signal unix.Signal) error {
+	if !isVisible(command.Pid(), first) {
+		return command.Kill(ctx, signal)
+	}
+	return unix.Kill(-int(command.Pid()), signal)
+}
+
+// isVisible reports false for a command that has ended, or that runs in a sandbox whose processes this kernel doesn't see.
+func isVisible(command, first uint32) bool {
+	return command != 0 && command != first && sameProcessNamespace(command, first)
 }
 
 func sameProcessNamespace(a, b uint32) bool {

@@ -53,10 +53,11 @@ func (s *Server) execAt(
 	if size := start.GetSize(); size != nil {
 		resize <- oci.TerminalSize{Width: uint16(size.GetWidth()), Height: uint16(size.GetHeight())}
 	}
-	go receiveInput(stream, feed, resize)
+	signals := make(chan string, 1) // one may arrive before the command has started; further ones are dropped until then
+	go receiveInput(stream, feed, resize, signals)
 	out := &execWriter{stream: stream}
 	code, err := s.cfg.Runtime.Exec(ctx, p.PodID, p.Container, oci.ExecSpec{
-		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize,
+		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize, Signals: signals,
 		User: start.GetUser(), WorkDir: start.GetWorkdir(), Env: start.GetEnv(),
 		Stdout: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stdout: b}) }),
 		Stderr: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stderr: b}) }),
@@ -72,13 +73,25 @@ func (s *Server) execAt(
 	return out.send(&apiv1.ExecOutput{Exited: true, ExitCode: code})
 }
 
-// receiveInput feeds a command until the client closes its input or disconnects.
-func receiveInput(stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput], feed *io.PipeWriter, resize chan oci.TerminalSize) {
+// receiveInput feeds a command until the call ends. Signals may follow the end of the input.
+func receiveInput(
+	stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput], feed *io.PipeWriter, resize chan oci.TerminalSize, signals chan<- string,
+) {
 	defer feed.Close()
 	for {
 		in, err := stream.Receive()
-		if err != nil || in.GetCloseStdin() {
+		if err != nil {
 			return
+		}
+
+		if in.GetCloseStdin() {
+			feed.Close()
+		}
+		if name := in.GetSignal(); name != "" {
+			select {
+			case signals <- name:
+			default:
+			}
 		}
 		if size := in.GetResize(); size != nil {
 			select {
@@ -88,9 +101,7 @@ func receiveInput(stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput],
 			resize <- oci.TerminalSize{Width: uint16(size.GetWidth()), Height: uint16(size.GetHeight())}
 		}
 		if len(in.GetStdin()) > 0 {
-			if _, err := feed.Write(in.GetStdin()); err != nil {
-				return
-			}
+			_, _ = feed.Write(in.GetStdin()) // it fails once the input or the command has ended
 		}
 	}
 }

@@ -5110,11 +5110,14 @@ func (x *LogLine) GetResolves() bool {
 }
 
 type ExecInput struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Start         *ExecStart             `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"` // first message only
-	Stdin         []byte                 `protobuf:"bytes,2,opt,name=stdin,proto3" json:"stdin,omitempty"`
-	CloseStdin    bool                   `protobuf:"varint,3,opt,name=close_stdin,json=closeStdin,proto3" json:"close_stdin,omitempty"`
-	Resize        *TerminalSize          `protobuf:"bytes,4,opt,name=resize,proto3" json:"resize,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Start      *ExecStart             `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"` // first message only
+	Stdin      []byte                 `protobuf:"bytes,2,opt,name=stdin,proto3" json:"stdin,omitempty"`
+	CloseStdin bool                   `protobuf:"varint,3,opt,name=close_stdin,json=closeStdin,proto3" json:"close_stdin,omitempty"`
+	Resize     *TerminalSize          `protobuf:"bytes,4,opt,name=resize,proto3" json:"resize,omitempty"`
+	// A signal for the command's process group, such as SIGINT. If the call ends after one, the processes that the command
+	// has started are killed with it. Older peers ignore it.
+	Signal        string `protobuf:"bytes,5,opt,name=signal,proto3" json:"signal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5175,6 +5178,13 @@ func (x *ExecInput) GetResize() *TerminalSize {
 		return x.Resize
 	}
 	return nil
+}
+
+func (x *ExecInput) GetSignal() string {
+	if x != nil {
+		return x.Signal
+	}
+	return ""
 }
 
 type ExecStart struct {
@@ -11403,13 +11413,14 @@ const file_starling_proto_rawDesc = "" +
 	"\amachine\x18\x04 \x01(\tR\amachine\x12\x10\n" +
 	"\x03pod\x18\x05 \x01(\tR\x03pod\x12\x1c\n" +
 	"\tcontainer\x18\x06 \x01(\tR\tcontainer\x12\x1a\n" +
-	"\bresolves\x18\a \x01(\bR\bresolves\"\xa3\x01\n" +
+	"\bresolves\x18\a \x01(\bR\bresolves\"\xbb\x01\n" +
 	"\tExecInput\x12,\n" +
 	"\x05start\x18\x01 \x01(\v2\x16.starling.v1.ExecStartR\x05start\x12\x14\n" +
 	"\x05stdin\x18\x02 \x01(\fR\x05stdin\x12\x1f\n" +
 	"\vclose_stdin\x18\x03 \x01(\bR\n" +
 	"closeStdin\x121\n" +
-	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\"\x94\x02\n" +
+	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\x12\x16\n" +
+	"\x06signal\x18\x05 \x01(\tR\x06signal\"\x94\x02\n" +
 	"\tExecStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +

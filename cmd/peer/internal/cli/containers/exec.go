@@ -2,6 +2,7 @@ package containers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,8 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 	var stdin bool
 	cmd := &cobra.Command{
 		Use: "exec [-it] OBJ -- COMMAND", Short: "Run a command in a container",
-		Long:              "Run a command in a container, on any machine of the cluster, and exit with its exit code. For a deployment,\nthe command runs in one of its pods.",
+		Long: "Run a command in a container, on any machine of the cluster, and exit with its exit code. For a deployment,\n" +
+			"the command runs in one of its pods.\n\n" + interruptHelp,
 		Example:           "  peer exec -it web -- /bin/sh\n  peer exec -u postgres -e PGDATABASE=shop db -- psql -c 'select 1'",
 		Args:              execArgs,
 		ValidArgsFunction: c.Complete.Object,
@@ -124,6 +126,36 @@ func execArgs(cmd *cobra.Command, args []string) error {
 type execStream struct {
 	mu     sync.Mutex // guards sending on stream
 	stream *connect.BidiStreamForClientSimple[apiv1.ExecInput, apiv1.ExecOutput]
+
+	// call is the context of the stream, and cancel ends it. The peer then kills the command.
+	call   context.Context
+	cancel context.CancelCauseFunc
+	// unwatch stops the reaction to an interrupt.
+	unwatch func() bool
+}
+
+// execCall opens the stream of a command.
+type execCall func(context.Context) (*connect.BidiStreamForClientSimple[apiv1.ExecInput, apiv1.ExecOutput], error)
+
+// openExec asks for a command. Until attend begins, the end of ctx cancels the call. The caller must close the stream.
+func openExec(ctx context.Context, open execCall, start *apiv1.ExecStart) (s *execStream, err error) {
+	s = &execStream{}
+	s.call, s.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	s.stream, err = open(s.call)
+	if err != nil {
+		s.cancel(nil)
+		return nil, err
+	}
+
+	s.unwatch = context.AfterFunc(ctx, func() { s.cancel(nil) })
+	s.send(&apiv1.ExecInput{Start: start})
+	return s, nil
+}
+
+func (s *execStream) close() {
+	s.unwatch()
+	s.cancel(nil)
+	_ = s.stream.CloseResponse() // the result is known
 }
 
 // send reports whether the message was sent. The reason of a failure arrives with the next Receive.
@@ -138,20 +170,18 @@ func runExec(ctx context.Context, c *command.Parts, start *apiv1.ExecStart, stdi
 		return err
 	}
 
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stream, err := c.Conn.Peer().Exec(ctx)
+	s, err := openExec(ctx, c.Conn.Peer().Exec, start)
 	if err != nil {
 		return err
 	}
-	defer stream.CloseResponse()
-	s := &execStream{stream: stream}
-	s.send(&apiv1.ExecInput{Start: start})
-	return s.attend(ctx, c.Term, start, stdin, cancel)
+	defer s.close()
+	return s.attend(ctx, c.Term, start, stdin)
 }
 
-// attend connects a started command to the terminal until it exits. cancel ends the context, which is that of the stream.
-func (s *execStream) attend(ctx context.Context, t *terminal.Terminal, start *apiv1.ExecStart, stdin bool, cancel func(error)) error {
+// attend connects a started command to the terminal until it exits. If ctx ends first, attend interrupts the command.
+func (s *execStream) attend(ctx context.Context, t *terminal.Terminal, start *apiv1.ExecStart, stdin bool) error {
+	s.forwardInterrupt(ctx)
+
 	if start.GetTty() {
 		restore, err := rawTerminal(ctx, t, s)
 		if err != nil {
@@ -161,16 +191,19 @@ func (s *execStream) attend(ctx context.Context, t *terminal.Terminal, start *ap
 	}
 	if stdin || start.GetTty() {
 		// A read of the standard input can't be interrupted, so this goroutine ends with the program.
-		go s.feed(t.In, cancel)
+		go s.feed(t.In, s.cancel)
 	} else {
 		s.send(&apiv1.ExecInput{CloseStdin: true})
 	}
 
 	err := execOutput(t, s)
-	if cause := context.Cause(ctx); errors.Is(cause, errInput) {
+	switch cause := context.Cause(s.call); {
+	case errors.Is(cause, errInput):
 		return cause
+	case errors.Is(cause, errNotEnded):
+		return &exit.Status{Code: exit.Interrupted, Err: cause}
 	}
-	return err
+	return cmp.Or(ctx.Err(), err)
 }
 
 var errInput = errors.New("the input is incomplete")
@@ -202,7 +235,7 @@ func notStarted(err error) error {
 	return err
 }
 
-// execOutput copies the command's output until the command exits.
+// execOutput copies the command's output until the command exits, even if an interrupt has cut a write short.
 func execOutput(t *terminal.Terminal, s *execStream) error {
 	for {
 		out, err := s.stream.Receive()
@@ -212,7 +245,7 @@ func execOutput(t *terminal.Terminal, s *execStream) error {
 		if err != nil {
 			return notStarted(client.AsError(err))
 		}
-		if _, err := t.Out.Write(out.GetStdout()); err != nil {
+		if _, err := t.Out.Write(out.GetStdout()); err != nil && !errors.Is(err, context.Canceled) {
 			return err
 		}
 		if _, err := io.Copy(t.Errs, bytes.NewReader(out.GetStderr())); err != nil {

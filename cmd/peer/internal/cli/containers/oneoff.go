@@ -25,7 +25,8 @@ const oneOffHelp = "With --like, run one command in a pod of its own, and exit w
 	"selects it. It is like the app's newest ready pod, or else like its newest spec. It counts against the quota.\n\n" +
 	"As with `peer exec`, the command runs without the image's entrypoint, takes the right to enter the app, and enters\n" +
 	"no spec or log, like the values of -e. Without a command, the container's own runs. A deploy leaves it running. A\n" +
-	"drain, or a rollback of its data, ends it. The pod is deleted when the command ends or loses its connection.\n\n" +
+	"drain, or a rollback of its data, ends it. The pod is deleted when the command ends or loses its connection.\n" +
+	interruptHelp + "\n\n" +
 	"With --volumes, it shares the app's volumes with the running pods, on their machine. It also gets the shares, and\n" +
 	"the directories of the machine that the app writes to. For those of another replica, name that pod."
 
@@ -127,25 +128,21 @@ func (o *oneOff) run(ctx context.Context, c *command.Parts, app string, args []s
 		return err
 	}
 
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stream, err := c.Conn.Peer().RunOneOff(ctx)
+	s, err := openExec(ctx, c.Conn.Peer().RunOneOff, start)
 	if err != nil {
 		return err
 	}
-	defer stream.CloseResponse()
-	s := &execStream{stream: stream}
-	s.send(&apiv1.ExecInput{Start: start})
+	defer s.close()
 
 	if err := awaitPod(c.Term, s); err != nil { // until then, the terminal is not raw, so that Ctrl-C works
 		return err
 	}
-	err = s.attend(ctx, c.Term, start, o.stdin, cancel)
+	err = s.attend(ctx, c.Term, start, o.stdin)
 
 	// The stream ends once the pod is deleted, so that its share of the quota is free for the next command.
 	status, failed := errors.AsType[*exit.Status](err)
 	if err == nil || failed {
-		_, end := stream.Receive()
+		_, end := s.stream.Receive()
 		if failed && status.Err == nil && !errors.Is(end, io.EOF) {
 			status.Err = client.AsError(end)
 		}
