@@ -17,6 +17,8 @@ import (
 //
 // The news of a restart's stop may come late, or only after it: members and earlier releases don't announce that of a move. So a request
 // also waits if a pod refuses it that is about to restart.
+//
+// A start begins no hold. But a client may learn of the first ready pod before this process does, so a request waits for that news.
 
 const (
 	// holdTime is the length of a hold. It covers the default grace and a slow start, and most clients wait longer.
@@ -25,6 +27,9 @@ const (
 	maxHeld = maxRequests / 2
 	// noticeTime is how much later than the kernel's routes this process may learn of a failover.
 	noticeTime = time.Second
+	// readyLag is how much later than a client of the API this process may learn of a ready pod. The peer passes changes on
+	// in steps that are 50 ms apart, and a busy machine takes longer.
+	readyLag = 500 * time.Millisecond
 	// hangUpPoll is how long a request with a body may keep its place after its client has left.
 	hangUpPoll = time.Second
 	// A held request pauses between two attempts, from firstRedial up to longestRedial.
@@ -152,6 +157,9 @@ func (s *search) patience() time.Duration {
 		case b.Weight == 0:
 		case traits.Restarting && s.excused:
 			longest = holdTime
+		case traits.starting:
+			firstWait := s.deadline.Add(-holdTime)
+			longest = max(longest, time.Until(firstWait.Add(readyLag)))
 		default:
 			longest = max(longest, time.Until(traits.heldUntil))
 		}

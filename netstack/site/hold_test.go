@@ -28,7 +28,7 @@ func awaitHeld[T any](c *changing, result <-chan T) {
 	}
 }
 
-func TestRequestsWaitOnlyForAFailoverOrAPlannedRestart(t *testing.T) {
+func TestOnlyAFailoverOrAPlannedRestartBeginsAHold(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		before Traits   // with a pod
@@ -42,7 +42,6 @@ func TestRequestsWaitOnlyForAFailoverOrAPlannedRestart(t *testing.T) {
 		{"the restart after a crash", Traits{}, []Traits{{}, restarting}, false},
 		{"a stop", Traits{}, []Traits{{Stopped: true}}, false},
 		{"a stop during a restart", Traits{}, []Traits{restarting, {Stopped: true}}, false},
-		{"the start after a stop", Traits{}, []Traits{{Stopped: true}, restarting}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newChanging(nowhere, tt.before)

@@ -19,7 +19,7 @@ func (old index) next(s State, now time.Time) index {
 	next := index{}
 	for _, p := range s.Pods {
 		key := servicePort{p.Service, p.Port}
-		was := old[key]
+		was, known := old[key]
 		lostLast := len(was.At) > 0 && len(p.At) == 0
 		switch {
 		case p.Traits.Stopped:
@@ -28,6 +28,7 @@ func (old index) next(s State, now time.Time) index {
 		default:
 			p.Traits.heldUntil = was.Traits.heldUntil
 		}
+		p.Traits.starting = len(p.At) == 0 && !p.Traits.Stopped && (!known || was.Traits.Stopped || was.Traits.starting)
 		next[key] = p
 	}
 	if s.Stale {

@@ -54,6 +54,8 @@ type Traits struct {
 
 	// heldUntil is the end of the service's last hold; see hold.go.
 	heldUntil time.Time
+	// starting means that the service is wanted, and has had no pod since its creation or its last stop.
+	starting bool
 }
 
 // servicePort is a port of a service, by name or number.
