@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -98,7 +99,7 @@ func sitesNamed(ctx context.Context, c *command.Parts, name string) ([]*apiv1.Ke
 		return nil, err
 	}
 	if project == "" {
-		key, err := c.Keys.OfKind(ctx, "Site", name)
+		key, err := siteNamed(ctx, c, name)
 		return []*apiv1.Key{key}, err
 	}
 
@@ -117,4 +118,53 @@ func sitesNamed(ctx context.Context, c *command.Parts, name string) ([]*apiv1.Ke
 		return nil, fmt.Errorf("the project %s has no site for visitors; `peer stop %[1]s` stops its apps", project)
 	}
 	return keys, nil
+}
+
+// siteNamed returns the site with a name. If there is none, its error lists the sites that exist.
+func siteNamed(ctx context.Context, c *command.Parts, name string) (*apiv1.Key, error) {
+	key, err := c.Keys.OfKind(ctx, "Site", name)
+	if err == nil {
+		_, err = c.Conn.GetOne(ctx, key)
+		if !client.Is(err, api.NotFound) {
+			return key, nil // the change reports any other error
+		}
+		err = api.Errorf(api.NotFound, "%s is neither a site nor a project", name)
+	}
+
+	sites, failed := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Site"})
+	if failed != nil {
+		return nil, err
+	}
+	return nil, api.Errorf(api.NotFound, "%v; %s", err, listSites(sites.GetObjects(), name))
+}
+
+// maxListedSites limits the sites that an error names.
+const maxListedSites = 10
+
+// listSites names sites and their hosts. Those whose project or host is a part of the typed name come first.
+func listSites(sites []*apiv1.Object, typed string) string {
+	var related, others []string
+	parts := strings.Split(typed, "/")
+	for _, o := range sites {
+		line, hosts := command.FullName(client.KeyOf(o.GetKey())), api.Fields(o.GetFields()).Strings("spec.hosts")
+		if len(hosts) > 0 {
+			line += " (" + strings.Join(hosts, ", ") + ")"
+		}
+
+		names := append([]string{o.GetKey().GetNamespace()}, hosts...)
+		if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(parts, name) }) {
+			related = append(related, line)
+		} else {
+			others = append(others, line)
+		}
+	}
+
+	lines := slices.Concat(related, others)
+	if len(lines) == 0 {
+		return "there are no sites"
+	}
+	if len(lines) > maxListedSites {
+		lines = append(lines[:maxListedSites], "and more, which `peer get sites -A` lists")
+	}
+	return "the sites are:\n  " + strings.Join(lines, "\n  ")
 }
