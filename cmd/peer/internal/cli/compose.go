@@ -14,11 +14,17 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
+const composeHelp = `Run Compose's commands for the project in this directory. For another project, write -n PROJECT after the command.
+"peer deploy" also builds the images, and "peer plan -f compose.yaml" checks the file.`
+
 // composeCommand returns `peer compose`, which runs our commands for the project in this directory.
 func composeCommand(c *command.Parts) *cobra.Command {
 	group := &cobra.Command{
-		Use: "compose", Hidden: true, DisableFlagParsing: true, Args: cobra.ArbitraryArgs,
-		RunE: func(*cobra.Command, []string) error {
+		Use: "compose", Long: composeHelp, Hidden: true, DisableFlagParsing: true, Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if slices.Contains(args, "--help") || slices.Contains(args, "-h") {
+				return cmd.Help()
+			}
 			return errors.New("`peer compose` has the commands up, down, ls, ps, logs, exec, run, restart, stop and start; " +
 				"`peer deploy` also builds the images, and `peer plan -f compose.yaml` checks the file")
 		},
@@ -35,6 +41,9 @@ func composeCommand(c *command.Parts) *cobra.Command {
 	group.AddCommand(composeUp(c), composeDown(c), alias(listOf(c, "namespaces"), "ls"), inProject(c, ps), logs,
 		interactive(c, alias(containers.ExecCommand(c), "exec SERVICE COMMAND")), interactive(c, containers.ComposeRunCommand(c)),
 		perService(c, workloads.RestartCommand(c)), perService(c, workloads.StopCommand(c)), perService(c, workloads.StartCommand(c)))
+	for _, cmd := range group.Commands() {
+		cmd.Hidden = false // the group's help lists them
+	}
 	return group
 }
 

@@ -39,6 +39,7 @@ type fake struct {
 	oldLogs  bool // it ignores all and grep
 	logs     func(*apiv1.LogsRequest, *connect.ServerStream[apiv1.LogLine]) error
 	exec     func(*connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error
+	oneOff   func(*connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error
 	forward  func(*connect.BidiStream[apiv1.ForwardData, apiv1.ForwardData]) error
 	machines func() (*apiv1.MachinesResponse, error)
 	invite   func(*apiv1.InviteRequest) (*apiv1.InviteResponse, error)

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -52,8 +51,11 @@ var (
 
 const keepsVolumes = "it keeps the volumes; `peer volume ls` lists them, and `peer volume rm PROJECT/NAME` deletes one"
 
-// flagHabits says what to use here in place of flags that other tools have.
+// flagHabits says what to use here in place of flags that other tools have. A key may begin with a command or its group.
 var flagHabits = map[string]string{
+	"compose -p":             "write -n PROJECT",
+	"compose --project-name": "write -n PROJECT",
+
 	"up -p":          "write -n PROJECT",
 	"down -p":        "write -n PROJECT",
 	"down -v":        keepsVolumes,
@@ -70,6 +72,16 @@ var flagHabits = map[string]string{
 	"run --network":  "all pods are on one network",
 }
 
+// flagHabit returns the advice of the command for a flag, or else that of its group, or else the general one. It may be "".
+func flagHabit(cmd *cobra.Command, flag string) string {
+	for ; cmd != nil; cmd = cmd.Parent() {
+		if instead := flagHabits[cmd.Name()+" "+flag]; instead != "" {
+			return instead
+		}
+	}
+	return flagHabits[flag]
+}
+
 // FlagError rewrites an error of pflag in Starling's words, with a remedy.
 func FlagError(cmd *cobra.Command, err error) error {
 	if m := flagMissing.FindStringSubmatch(err.Error()); m != nil {
@@ -78,7 +90,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 			flag = "-" + m[1]
 		}
 		name, _, _ := strings.Cut(flag, "=")
-		if instead := cmp.Or(flagHabits[cmd.Name()+" "+name], flagHabits[name]); instead != "" {
+		if instead := flagHabit(cmd, name); instead != "" {
 			return fmt.Errorf("`%s` has no flag %s: %s", cmd.CommandPath(), name, instead)
 		}
 		return fmt.Errorf("`%s` has no flag %s; see `%s --help`", cmd.CommandPath(), name, cmd.CommandPath())

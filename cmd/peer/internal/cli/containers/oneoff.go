@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mattn/go-shellwords"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -101,7 +102,7 @@ func checkCommand(_ *cobra.Command, args []string) error {
 
 // ComposeRunCommand returns `peer compose run`, which takes the app as its first argument.
 func ComposeRunCommand(c *command.Parts) *cobra.Command {
-	o := oneOff{start: &apiv1.ExecStart{}}
+	o, entrypoint := oneOff{start: &apiv1.ExecStart{}}, ""
 	cmd := &cobra.Command{
 		Use: "run SERVICE [COMMAND]", Short: "Run a one-off command", Long: "This is `peer run --like SERVICE`.\n\n" + oneOffHelp,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -110,12 +111,34 @@ func ComposeRunCommand(c *command.Parts) *cobra.Command {
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), c, args[0], args[1:]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			words, err := splitEntrypoint(entrypoint)
+			if err != nil {
+				return err
+			}
+
+			words = append(words, args[1:]...)
+			if len(words) == 0 && cmd.Flags().Changed("entrypoint") { // the container's own command would run, with its entrypoint
+				return errors.New("--entrypoint is empty, so name a command: peer compose run SERVICE COMMAND")
+			}
+			return o.run(cmd.Context(), c, args[0], words)
+		},
 	}
+	cmd.Flags().StringVar(&entrypoint, "entrypoint", "", "run this `PROGRAM`, with the command as its arguments")
 	cmd.Flags().AddFlagSet(o.flags())
 	envFlag(cmd, o.start)
 	command.Tolerate(cmd, "no-deps", "")
 	return cmd
+}
+
+// splitEntrypoint splits the value of --entrypoint into words, as Compose does.
+func splitEntrypoint(text string) ([]string, error) {
+	parser := shellwords.NewParser()
+	words, err := parser.Parse(text)
+	if err != nil || parser.Position >= 0 { // it stops at an operator, such as &&
+		return nil, fmt.Errorf("--entrypoint %q is not a list of words; close its quotes, and write a script as sh -c 'SCRIPT'", text)
+	}
+	return words, nil
 }
 
 func (o *oneOff) run(ctx context.Context, c *command.Parts, app string, args []string) (err error) {
