@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
@@ -161,16 +162,29 @@ func (o *oneOff) run(ctx context.Context, c *command.Parts, app string, args []s
 		return err
 	}
 	err = s.attend(ctx, c.Term, start, o.stdin)
+	return awaitEnd(s, err)
+}
 
-	// The stream ends once the pod is deleted, so that its share of the quota is free for the next command.
-	status, failed := errors.AsType[*exit.Status](err)
-	if err == nil || failed {
-		_, end := s.stream.Receive()
-		if failed && status.Err == nil && !errors.Is(end, io.EOF) {
-			status.Err = client.AsError(end)
-		}
+// awaitEnd waits until the pod is deleted, so that its share of the quota is free for the next command. It adds the reason to the result
+// of a command that was interrupted, which has failed even if its answer to the stop signal was the exit code 0.
+func awaitEnd(s *execStream, result error) error {
+	status, failed := errors.AsType[*exit.Status](result)
+	if result != nil && !failed {
+		return result
 	}
-	return err
+
+	_, end := s.stream.Receive()
+	if errors.Is(end, io.EOF) {
+		return result
+	}
+
+	reason := client.AsError(end)
+	if failed {
+		status.Err = cmp.Or(status.Err, reason)
+	} else if api.CodeOf(reason) != api.Internal { // and not just a connection that was lost after the success
+		return reason
+	}
+	return result
 }
 
 // awaitPod waits for the first message, which says that the pod runs.
