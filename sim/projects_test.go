@@ -303,3 +303,42 @@ func TestTheLongestMinAgeAndTheEarliestScheduleCount(t *testing.T) {
 	f.after(9, 0, []int{0, 0}, update.CodeAvailable, update.CodeAvailable)
 	f.after(5, 1, []int{1, 1})
 }
+
+// The machine that updates a project loses its power after each number of rounds since the update was written.
+func TestAnUpdateEndsOnceWheneverItsMachineIsKilled(t *testing.T) {
+	for _, broken := range []int{-1, 1} {
+		for _, rounds := range []int{0, 1, 2, 3, 4, 6, 12} {
+			t.Run(fmt.Sprint("broken build ", broken, " after ", rounds, " rounds"), func(t *testing.T) {
+				t.Parallel()
+				f := followingOn(t, 3, migrated(followedTag, updatesOften))
+				f.after(2, 0, []int{0, 0})
+				f.build, f.pushes, f.broken, f.starts = 1, 1, broken, nil
+				for i := 0; i < 24 && f.updates == 0; i++ {
+					f.round()
+				}
+				for range rounds {
+					f.round()
+				}
+
+				first := f.leader()
+				first.cutPower()
+				f.restart()
+				f.runRounds(1)
+				first.start()
+				f.runFor(5 * time.Second)
+				f.restart()
+
+				f.runRounds(5)
+				if migrations := strings.Count(strings.Join(f.starts, " "), "migrate:1"); migrations > 1 {
+					t.Errorf("the migration has run %d times", migrations)
+				}
+				if broken < 0 && f.recordedOutcome(1) == project.Worked { // it goes back if the power cut has hit the migration
+					f.after(0, 1, []int{1, 1})
+					return
+				}
+				f.after(0, 1, []int{0, 0}, update.CodeFailed, update.CodeFailed)
+				f.wantOutcomes(project.Applied, project.Undone, project.Works)
+			})
+		}
+	}
+}
