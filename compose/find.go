@@ -30,41 +30,56 @@ func Find(dir string) (files []string) {
 }
 
 // In returns the options with the files of a directory's project: those that COMPOSE_FILE names, or else those of [Find], which may be
-// none. If the first file is in another directory, the .env of both count, as in Compose. An exported COMPOSE_FILE must not lead out of
-// another directory than the current one, since it may be meant for another project.
+// none. If the first file is in another directory, the .env of both count, as in Compose. For a directory other than the current one,
+// an exported COMPOSE_FILE counts only if its first file is inside, since it may be meant for another project.
 func (o Options) In(dir string) (Options, error) {
 	p := newConversion(computer.Local())
-	own := p.envFiles(o, dir)
-	variables, err := p.readVariables(types.NewMapping(o.Environment), own)
-	if err != nil { // Read reports it, and the .env beside a mere Dockerfile may have another format
-		variables = types.NewMapping(o.Environment)
+	exported := types.NewMapping(o.Environment)
+	if files := namedFiles(exported, dir); len(files) > 0 && !p.holds(dir, files[0]) {
+		delete(exported, consts.ComposeFilePath)
 	}
 
-	named := variables[consts.ComposeFilePath]
-	if named == "" {
+	own := p.envFiles(o, dir)
+	variables, err := p.readVariables(exported, own)
+	if err != nil { // Read reports it, and the .env beside a mere Dockerfile may have another format
+		variables = exported
+	}
+
+	o.Files = namedFiles(variables, dir)
+	if len(o.Files) == 0 {
 		o.Files = Find(dir)
 		return o, nil
 	}
-
-	o.Files = nil
-	for file := range strings.SplitSeq(named, cmp.Or(variables[consts.ComposePathSeparator], string(filepath.ListSeparator))) {
-		path := file
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(dir, file)
+	for _, path := range o.Files {
+		if !p.isFile(path) {
+			return o, fmt.Errorf("%s names %q, which is no file; correct the variable, or name the files with -f", consts.ComposeFilePath, path)
 		}
-		if info, err := p.computer.Stat(path); err != nil || info.IsDir() {
-			return o, fmt.Errorf("%s names %q, which is no file; correct the variable, or name the files with -f", consts.ComposeFilePath, file)
-		}
-		o.Files = append(o.Files, path)
-	}
-	if types.NewMapping(o.Environment)[consts.ComposeFilePath] != "" && !p.holds(dir, o.Files[0]) {
-		return o, fmt.Errorf("%s names %s, which is not in %s; unset the variable, or name no directory",
-			consts.ComposeFilePath, o.Files[0], dir)
 	}
 	if home := filepath.Dir(o.Files[0]); len(o.EnvFiles) == 0 && home != filepath.Clean(dir) {
 		o.EnvFiles = slices.Concat(p.envFiles(o, home), own)
 	}
 	return o, nil
+}
+
+// namedFiles returns the paths in COMPOSE_FILE. Relative ones start at a directory.
+func namedFiles(variables types.Mapping, dir string) (paths []string) {
+	named := variables[consts.ComposeFilePath]
+	if named == "" {
+		return nil
+	}
+
+	for path := range strings.SplitSeq(named, cmp.Or(variables[consts.ComposePathSeparator], string(filepath.ListSeparator))) {
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(dir, path)
+		}
+		paths = append(paths, path)
+	}
+	return paths
+}
+
+func (p *conversion) isFile(path string) bool {
+	info, err := p.computer.Stat(path)
+	return err == nil && !info.IsDir()
 }
 
 // holds reports whether a file may belong to the project of a directory. For the current one, any file may, as in Compose.
@@ -74,5 +89,5 @@ func (p *conversion) holds(dir, file string) bool {
 		return path
 	}
 	below, err := filepath.Rel(abs(dir), abs(file))
-	return abs(dir) == abs(".") || (err == nil && filepath.IsLocal(below))
+	return abs(dir) == abs(".") || (err == nil && filepath.IsLocal(below) && p.isFile(file))
 }

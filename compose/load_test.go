@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -264,10 +265,15 @@ func TestAnExportedComposeFileDoesNotLeadOutOfANamedDirectory(t *testing.T) {
 	}
 	shop, _ := filepath.Abs("shop/compose.yaml")
 
-	for dir, follows := range map[string]bool{".": true, "shop": true, "blog": false} {
-		found, err := Options{Environment: []string{"COMPOSE_FILE=" + shop}}.In(dir)
-		if (err == nil) != follows {
-			t.Errorf("in %s, it finds %v, and the error is %v; want it to follow the variable: %t", dir, found.Files, err, follows)
+	for _, c := range []struct{ dir, variable, want string }{
+		{".", shop, shop},
+		{"shop", shop, shop},
+		{"blog", shop, "blog/compose.yaml"},
+		{"blog", "shop/compose.yaml", "blog/compose.yaml"},
+	} {
+		found, err := Options{Environment: []string{"COMPOSE_FILE=" + c.variable}}.In(c.dir)
+		if err != nil || !slices.Equal(found.Files, []string{c.want}) {
+			t.Errorf("%+v: got %v, %v", c, found.Files, err)
 		}
 	}
 }

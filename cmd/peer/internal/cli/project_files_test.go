@@ -73,7 +73,7 @@ func TestComposeFileNamesTheFiles(t *testing.T) {
 		t.Errorf("compose stop changes %s, want deployment/shop/web", editedKeys(got))
 	}
 	f.run(t, "compose", "down").wantErr(t, exit.Error, "the project shop is not deployed")
-	f.run(t, "deploy", "broken").wantErr(t, exit.Error, `COMPOSE_FILE names "lost.yaml", which is no file`)
+	f.run(t, "deploy", "broken").wantErr(t, exit.Error, `COMPOSE_FILE names "broken/lost.yaml", which is no file`)
 }
 
 func TestAnApplyFindsTheStoredVariablesOfTheProjectThatItsFileNames(t *testing.T) {
