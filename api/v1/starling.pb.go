@@ -4042,7 +4042,7 @@ type Revision struct {
 	TimeMs        int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Message       string                 `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	Commit        string                 `protobuf:"bytes,6,opt,name=commit,proto3" json:"commit,omitempty"`   // in git; it ends in -dirty if the files had changes
-	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"` // rolling out | works | worked | failed | undone | deleted | applied (nobody has judged it)
+	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"` // rolling out | works | worked | failed | undone | deleted | applied (no outcome was recorded)
 	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"` // why it has failed
 	Changes       []*HistoryEntry        `protobuf:"bytes,9,rep,name=changes,proto3" json:"changes,omitempty"`
 	Newest        bool                   `protobuf:"varint,10,opt,name=newest,proto3" json:"newest,omitempty"`

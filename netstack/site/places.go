@@ -7,8 +7,8 @@ import (
 )
 
 // sharedPlaces divides a number of places among sites. Unlike a lobby, it evicts nobody. A site gets another place only while the
-// mean of its own places and those of its namespace is below the number of free ones. So one site takes at most half of what the others
-// leave, and one namespace two thirds.
+// mean of its own places and those of its namespace is below the number of free ones. So one site takes at most half of the places
+// that other sites leave free, and one namespace two thirds.
 type sharedPlaces struct {
 	size int
 

@@ -23,7 +23,7 @@ const (
 	longestTrial = 24 * time.Hour
 	// lateRecords is how long a record may take to arrive, or how far a clock may be off.
 	lateRecords = time.Hour
-	// stale is the age at which a revision that is first seen is no longer undone. It may have worked while nobody was looking.
+	// stale is the age at which a revision that is first seen is no longer undone. It may have worked until then.
 	stale = 15 * time.Minute
 	// headStart is how long a failure is left to the command that waits for it, so that both don't write at once.
 	headStart = 10 * time.Second

@@ -25,7 +25,7 @@ const (
 
 	RollingOut = "rolling out"
 	Works      = "works"   // it is the newest, and all its workloads run it
-	Applied    = "applied" // a later one has followed, and nobody has judged it
+	Applied    = "applied" // a later one has followed, and it has no recorded outcome
 	Deleted    = "deleted" // it has deleted the project, apart from its data
 )
 
