@@ -42,6 +42,7 @@ func read(t *testing.T, services string, o Options) (*Project, error) {
 		"one.yaml": `services: {one: {image: a, environment: {A: "${DB_PASSWORD}"}}}`, "one.env": "DB_PASSWORD=a-very-long-password",
 		"linked.env": "V=postgres://shop:${WORD}@db/shop",
 		"other.env":  "OTHER=1", "host.env": "BASE=https://${HOST}/",
+		"own.env": "HOST=new\nV=https://${HOST}/", "default.env": "V=https://${HOST:-default}/",
 		"password.env": "V=postgres://shop:${WORD_PASSWORD}@db/shop",
 		"other.yaml":   `services: {other: {image: a, environment: {A: "${OTHER}"}}}`,
 		"two.yaml":     `services: {two: {image: a, environment: {A: "${DB_PASSWORD}"}}}`} {

@@ -13,13 +13,14 @@ import (
 )
 
 // followDeployed reads the services' deployed variables. A value that lacks a variable, and would lose a stored value with it, stays
-// as deployed.
+// as deployed. Services that are not selected count too, or the memory would record their variables as empty.
 func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 	if len(p.vars.stored().names) == 0 {
 		return nil
 	}
 
-	for service, s := range p.source.Services {
+	for service, s := range p.source.AllServices() {
+		_, isSelected := p.source.Services[service]
 		deployed, err := p.deployedEnvironment(ctx, c, s)
 		if err != nil {
 			return fmt.Errorf("read the deployed variables: %w", err)
@@ -28,8 +29,10 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 		for name, old := range deployed {
 			at, text := service+"."+name, value(s.Environment[name])
 			if lacks := p.vars.newlyMissing(p.vars.lacks[at]); len(lacks) > 0 && p.vars.loses(old, text) {
-				p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
-					service, name, lacks[0])
+				if isSelected {
+					p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
+						service, name, lacks[0])
+				}
 				s.Environment[name] = &old
 				p.vars.keepAll(append(lacks, referredTo(old)...))
 			}
@@ -62,14 +65,14 @@ func (p *conversion) settleReferences() {
 }
 
 // withoutVariables returns a template with references to its variables in the secret. It fails if there are none, or if the result would
-// show a password.
+// show a password or escape a reference.
 func (p *conversion) withoutVariables(template string, inSecret []string) (text string, ok bool) {
 	isAmbiguous := false
 	text, err := substitute(template, func(name string) (string, bool) {
 		value, set := p.vars.used[name]
 		_, isPlain := p.memory[name]
 		isAmbiguous = isAmbiguous || p.vars.ofIncludes[name] || len(p.vars.lacks[name]) > 0
-		if (set && !isPlain && slices.Contains(inSecret, name)) || p.vars.kept[name] || p.vars.given[name] == referenceTo(name) {
+		if (set && !isPlain && slices.Contains(inSecret, name)) || p.vars.given[name] == referenceTo(name) {
 			return referenceTo(name), true
 		}
 		return value, set
@@ -77,7 +80,8 @@ func (p *conversion) withoutVariables(template string, inSecret []string) (text 
 
 	text = p.vars.fallback.conceal(p.vars.conceal(text))
 	rest := api.Fields{app + "env.REST": api.Str(reference.ReplaceAllString(text, ""))}
-	return text, err == nil && !isAmbiguous && reference.MatchString(text) && len(pod.PlainPasswords(rest)) == 0
+	works := err == nil && !isAmbiguous && !escapedReference.MatchString(text)
+	return text, works && reference.MatchString(text) && len(pod.PlainPasswords(rest)) == 0
 }
 
 // environmentPath returns the path of a service's variables in its workload.

@@ -191,9 +191,9 @@ func (p *conversion) readServiceFiles() (err error) {
 func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEquals, error) {
 	own := s.Environment.Resolve(p.source.Environment.Resolve)
 	p.vars.passOn(s.Name, own, p.source.Environment)
-	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Lacks: map[string][]string{}}
+	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Fallback: p.vars.recall, Lacks: map[string][]string{}}
 	r.Outer = func(name string) (string, bool) {
-		if text, ok := p.variable(name); ok {
+		if text, ok := p.outerVariable(name); ok {
 			return text, true
 		}
 		return value(own[name]), own[name] != nil

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -61,21 +62,35 @@ func (p *conversion) remember() {
 		}
 	}
 
-	isPlain, size := p.plainTest(), 0
+	isPlain := p.plainTest()
 	for name, value := range p.vars.used {
 		if value == "" || isPlain(name, value) {
 			p.memory[name] = value
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.memory)) {
-		size += len(name + p.memory[name])
-		if size > maxRemembered || p.vars.ofIncludes[name] { // each included file may have its own value
-			delete(p.memory, name)
-		}
+	for name := range p.vars.ofIncludes { // each included file may have its own value
+		delete(p.memory, name)
+	}
+	for _, name := range p.memory.trim() {
+		p.note("%s is too large to be stored, so each apply needs it", name)
 	}
 }
 
-// plainTest returns a function that reports whether the value of a variable can be read in the objects anyway, or its last one could.
+// trim removes the largest variables until the rest fits into the inventory, and returns their names.
+func (m memory) trim() (removed []string) {
+	smallestFirst := func(a, b string) int { return cmp.Or(len(m[a])-len(m[b]), strings.Compare(a, b)) }
+	size := 0
+	for _, name := range slices.SortedFunc(maps.Keys(m), smallestFirst) {
+		size += len(name + m[name])
+		if size > maxRemembered {
+			delete(m, name)
+			removed = append(removed, name)
+		}
+	}
+	return removed
+}
+
+// plainTest returns a function that reports whether the value of a variable can be read in the objects or the inventory anyway.
 // One that is also in the secret must be a whole field.
 func (p *conversion) plainTest() func(name, value string) bool {
 	var fields []string
@@ -91,6 +106,6 @@ func (p *conversion) plainTest() func(name, value string) bool {
 			return !confidential(name) && slices.Contains(fields, api.Str(value))
 		}
 		shows := func(field string) bool { return strings.Contains(field, strings.Trim(api.Str(value), `"`)) }
-		return p.vars.stored().memory[name] != "" || slices.ContainsFunc(fields, shows)
+		return p.vars.stored().memory[name] == value || slices.ContainsFunc(fields, shows)
 	}
 }

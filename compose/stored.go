@@ -77,14 +77,27 @@ func (v *variables) keep(name string) string {
 
 // variable returns a variable that is read outside of the Compose files, or else its stored value if that is not secret.
 func (p *conversion) variable(name string) (string, bool) {
-	if text, set := p.source.Environment[name]; set {
-		p.vars.used[name] = text
+	if text, set := p.outerVariable(name); set {
 		return text, true
 	}
-	if p.vars.stored().memory[name] != "" {
-		return p.vars.keep(name), true
+	return p.vars.recall(name)
+}
+
+// outerVariable returns a variable of the environment or of .env, and records its use.
+func (p *conversion) outerVariable(name string) (string, bool) {
+	text, set := p.source.Environment[name]
+	if set {
+		p.vars.used[name] = text
 	}
-	return "", false
+	return text, set
+}
+
+// recall returns the stored value of a variable that is not secret.
+func (v *variables) recall(name string) (string, bool) {
+	if v.stored().memory[name] == "" {
+		return "", false
+	}
+	return v.keep(name), true
 }
 
 // passOn records the variables that a service passes on under their own names, and gives the missing ones their stored values.

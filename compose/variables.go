@@ -30,6 +30,8 @@ var (
 	// secretName decides which values are generated and stored. So it must not follow the changes of package secretname.
 	secretName = lazy.Regexp(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
 	reference  = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
+	// escapedReference matches a reference after a $, which a pod reads as plain text.
+	escapedReference = regexp.MustCompile(`\$` + reference.String())
 )
 
 // confidential reports whether a variable is named like a secret. Only those that match secretName are generated.
@@ -285,6 +287,10 @@ func (s *service) environment() {
 		if value == nil { // as in Compose, the container doesn't get it
 			continue
 		}
+		if m := escapedReference.FindStringSubmatch(*value); m != nil && s.vars.given[m[1]] == referenceTo(m[1]) {
+			s.refuse("environment."+name, "%s is not set, and a generated or stored value can't follow a $; set it in .env", m[1])
+		}
+
 		text := s.vars.conceal(*value)
 		for _, m := range reference.FindAllStringSubmatch(text, -1) {
 			s.store(m[1], s.vars.secrets[m[1]])

@@ -36,6 +36,8 @@ type Reader struct {
 	Values map[string]string
 	// Outer returns a variable that takes precedence over Values in ${NAME}. It may be nil.
 	Outer func(name string) (string, bool)
+	// Fallback returns a variable that is not set, and has no default. It may be nil.
+	Fallback func(name string) (string, bool)
 	// Warnings lists the places where a value has lost a part, or gained a comment.
 	Warnings []string
 	// Lacks gets the variables that are missing from each value. Only ${NAME} counts, since $NAME may be a part of a password. It may be nil.
@@ -80,7 +82,7 @@ func (r *Reader) ReadRaw(path, name string) error {
 		}
 
 		if !found {
-			value, found = r.lookUp(key)
+			value, found = r.lookUp(key, false)
 		}
 		if found && key != "" && key[0] != '#' {
 			r.Values[key] = value
@@ -117,7 +119,7 @@ func readText(open func(string) (io.ReadCloser, error), path, name string) (stri
 	return text, err
 }
 
-func (r *Reader) lookUp(name string) (string, bool) {
+func (r *Reader) lookUp(name string, hasDefault bool) (string, bool) {
 	if r.Outer != nil {
 		if value, ok := r.Outer(name); ok {
 			return value, true
@@ -125,6 +127,9 @@ func (r *Reader) lookUp(name string) (string, bool) {
 	}
 
 	value, ok := r.Values[name]
+	if !ok && !hasDefault && r.Fallback != nil {
+		return r.Fallback(name)
+	}
 	return value, ok
 }
 
@@ -132,7 +137,7 @@ func (r *Reader) lookUp(name string) (string, bool) {
 func CountVariables(text string) int { return strings.Count(text, "$") - 2*strings.Count(text, "$$") }
 
 // withDefault matches the beginning of a reference that says what to do if its variable is not set.
-var withDefault = regexp.MustCompile(`\$\{(\w+):?[-+?]`)
+var withDefault = regexp.MustCompile(`\$\{(\w+):?([-+?])`)
 
 // evaluate adds the value of a statement. place is its position in messages.
 func (r *Reader) evaluate(s statement, place string) error {
@@ -143,13 +148,13 @@ func (r *Reader) evaluate(s statement, place string) error {
 		return fmt.Errorf("%s: the value has more than %d variables; if $ is meant as text, put it in single quotes", place, MaxVariables)
 	}
 
-	optional := map[string]bool{}
+	optional, hasDefault := map[string]bool{}, map[string]bool{}
 	for _, match := range withDefault.FindAllStringSubmatch(s.text, -1) {
-		optional[match[1]] = true
+		optional[match[1]], hasDefault[match[1]] = true, match[2] != "?"
 	}
 
 	values, err := dotenv.UnmarshalWithLookup(s.text+"\n", func(name string) (string, bool) {
-		value, ok := r.lookUp(name)
+		value, ok := r.lookUp(name, hasDefault[name])
 		r.expanded += len(value)
 		switch {
 		case r.expanded > MaxExpanded:
@@ -190,7 +195,7 @@ var withBraces = regexp.MustCompile(`\$\{(\w+)\}`)
 
 func (r *Reader) recordLacks(name, text string) {
 	for _, match := range withBraces.FindAllStringSubmatch(text, -1) {
-		if _, isSet := r.lookUp(match[1]); !isSet && r.Lacks != nil {
+		if _, isSet := r.lookUp(match[1], false); !isSet && r.Lacks != nil {
 			r.Lacks[name] = append(r.Lacks[name], match[1])
 		}
 	}

@@ -1,0 +1,100 @@
+package compose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/kinds/config"
+)
+
+func TestTheHostBesideAShortPasswordIsRemembered(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "postgres://shop:${WORD}@${DB_HOST}/shop"}}`
+	c := cluster{}
+	want := c.apply(t, services, "WORD=hidden", "DB_HOST=primary")
+	for range 2 {
+		if got := c.apply(t, services); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestARememberedVariableThatBecomesSecretLeavesTheInventory(t *testing.T) {
+	for _, c := range []struct{ environment, plain, secret string }{
+		{`{V: "${URL}/0"}`, "URL=redis://cache", "URL=redis://:hidden@cache"},
+		{`{V_TOKEN: "Bearer ${STRIPE}"}`, "STRIPE=test", "STRIPE=a-hidden-token"},
+	} {
+		services, in := `a: {image: "a:latest", environment: `+c.environment+"}", cluster{}
+		in.apply(t, services, c.plain)
+		want := in.apply(t, services, c.secret)
+		if text := fmt.Sprint(in[config.Key("p", inventory)]); strings.Contains(text, "hidden") {
+			t.Errorf("%v: the inventory is %s", c, text)
+		}
+		if got := in.apply(t, services); got != want {
+			t.Errorf("%v: an apply without the variable gives %q, want %q", c, got, want)
+		}
+	}
+}
+
+func TestAWholeValueOfAServiceThatIsLeftOutSurvives(t *testing.T) {
+	const services = `a: {image: a, profiles: [jobs], environment: {V_TOKEN: "Bearer ${STRIPE}"}}, b: {image: b}`
+	c := cluster{}
+	want := c.apply(t, services, "COMPOSE_PROFILES=jobs", "STRIPE=a-very-long-token")
+	c.applyAll(t, services)
+	if got := c.apply(t, services, "COMPOSE_PROFILES=jobs"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAnEnvFileUsesARememberedVariableLast(t *testing.T) {
+	for settings, want := range map[string]string{
+		"env_file: own.env":                               "https://new/",
+		"env_file: default.env":                           "https://default/",
+		"env_file: default.env, environment: {HOST: own}": "https://own/",
+	} {
+		c := cluster{}
+		c.apply(t, "a: {image: a, env_file: host.env}", "HOST=old")
+		if got := c.apply(t, "a: {image: a, "+settings+"}"); got != want {
+			t.Errorf("%s: got %q, want %q", settings, got, want)
+		}
+	}
+}
+
+func TestANewServiceRefersToNoValueThatTheSecretLacks(t *testing.T) {
+	const service = `{image: a, environment: {V_TOKEN: "Bearer ${STRIPE}"}}`
+	c := cluster{}
+	c.apply(t, "a: "+service, "STRIPE=a-very-long-token")
+	c.apply(t, "a: "+service+", b: "+service)
+	if text := fmt.Sprint(c); strings.Contains(text, referenceTo("STRIPE")) {
+		t.Errorf("the cluster has %s", text)
+	}
+}
+
+func TestALargeVariableDisplacesNoSmallOne(t *testing.T) {
+	const services = `a: {image: a, environment: {A: "${BUNDLE}", V: "${HOST}"}}`
+	c, variables := cluster{}, []string{"BUNDLE=" + strings.Repeat("x", maxRemembered), "HOST=a.test"}
+	p, _ := c.plan(t, services, Options{Cluster: c, Environment: variables})
+	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "BUNDLE is too large") {
+		t.Errorf("the notes are %s", notes)
+	}
+
+	c.apply(t, services, variables...)
+	if got := c.apply(t, services); got != "a.test" {
+		t.Errorf("got %q, want a.test", got)
+	}
+}
+
+// A $ before a reference would make it plain text.
+func TestASecretVariableMayFollowADollarSign(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "$$2y$$${ADMIN_SECRET}"}}`
+	c := cluster{}
+	c.apply(t, services, "ADMIN_SECRET=a-very-long-secret")
+	if text := fmt.Sprint(c); strings.Contains(text, "$"+referenceTo("ADMIN_SECRET")) {
+		t.Errorf("the cluster has %s", text)
+	}
+
+	_, err := read(t, services, Options{Cluster: c})
+	if err == nil || !strings.Contains(err.Error(), "services.a.environment.V: ADMIN_SECRET is not set") {
+		t.Errorf("without the variable: got %v, want a refusal", err)
+	}
+}
