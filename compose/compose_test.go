@@ -43,6 +43,7 @@ func read(t *testing.T, services string, o Options) (*Project, error) {
 		"linked.env": "V=postgres://shop:${WORD}@db/shop",
 		"other.env":  "OTHER=1", "host.env": "BASE=https://${HOST}/",
 		"own.env": "HOST=new\nV=https://${HOST}/", "default.env": "V=https://${HOST:-default}/",
+		"blank.env": "HOST=\nV=https://${HOST}/", "if.env": "V=${HOST:+https://${HOST}/}",
 		"password.env": "V=postgres://shop:${WORD_PASSWORD}@db/shop",
 		"other.yaml":   `services: {other: {image: a, environment: {A: "${OTHER}"}}}`,
 		"two.yaml":     `services: {two: {image: a, environment: {A: "${DB_PASSWORD}"}}}`} {

@@ -32,9 +32,10 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 				if isSelected {
 					p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
 						service, name, lacks[0])
+					p.vars.keepAll(referredTo(old))
 				}
 				s.Environment[name] = &old
-				p.vars.keepAll(append(lacks, referredTo(old)...))
+				p.vars.keepAll(lacks)
 			}
 			p.vars.deployed[at] = old
 		}
@@ -65,9 +66,9 @@ func (p *conversion) settleReferences() {
 }
 
 // withoutVariables returns a template with references to its variables in the secret. It fails if there are none, or if the result would
-// show a password or escape a reference.
+// escape a reference, or show a password or a variable that no spec shows yet.
 func (p *conversion) withoutVariables(template string, inSecret []string) (text string, ok bool) {
-	isAmbiguous := false
+	isAmbiguous, reveals := false, false
 	text, err := substitute(template, func(name string) (string, bool) {
 		value, set := p.vars.used[name]
 		_, isPlain := p.memory[name]
@@ -75,13 +76,18 @@ func (p *conversion) withoutVariables(template string, inSecret []string) (text 
 		if (set && !isPlain && slices.Contains(inSecret, name)) || p.vars.given[name] == referenceTo(name) {
 			return referenceTo(name), true
 		}
+		reveals = reveals || (set && !isPlain)
 		return value, set
 	})
 
 	text = p.vars.fallback.conceal(p.vars.conceal(text))
-	rest := api.Fields{app + "env.REST": api.Str(reference.ReplaceAllString(text, ""))}
-	works := err == nil && !isAmbiguous && !escapedReference.MatchString(text)
-	return text, works && reference.MatchString(text) && len(pod.PlainPasswords(rest)) == 0
+	works := err == nil && !isAmbiguous && !reveals && !escapedReference.MatchString(text)
+	return text, works && reference.MatchString(text) && !hasPassword(reference.ReplaceAllString(text, ""))
+}
+
+// hasPassword reports whether a text contains a password, whatever the name of its variable.
+func hasPassword(text string) bool {
+	return len(pod.PlainPasswords(api.Fields{app + "env.TEXT": api.Str(text)})) > 0
 }
 
 // environmentPath returns the path of a service's variables in its workload.

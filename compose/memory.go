@@ -90,8 +90,8 @@ func (m memory) trim() (removed []string) {
 	return removed
 }
 
-// plainTest returns a function that reports whether the value of a variable can be read in the objects or the inventory anyway.
-// One that is also in the secret must be a whole field.
+// plainTest returns a function that reports whether the value of a variable can be read in the objects anyway, or its last one could
+// and the new one is no secret. One that is also in the secret must be a whole field.
 func (p *conversion) plainTest() func(name, value string) bool {
 	var fields []string
 	for key, object := range p.Objects {
@@ -101,11 +101,13 @@ func (p *conversion) plainTest() func(name, value string) bool {
 	}
 
 	inSecret := p.inSecret()
+	secrets := slices.Collect(maps.Values(p.Objects[secret.Key(p.Namespace, variablesSecret)]))
 	return func(name, value string) bool {
 		if confidential(name) || slices.Contains(inSecret, name) {
 			return !confidential(name) && slices.Contains(fields, api.Str(value))
 		}
 		shows := func(field string) bool { return strings.Contains(field, strings.Trim(api.Str(value), `"`)) }
-		return p.vars.stored().memory[name] == value || slices.ContainsFunc(fields, shows)
+		isSecret := slices.ContainsFunc(secrets, shows) || hasPassword(value)
+		return slices.ContainsFunc(fields, shows) || (p.vars.stored().memory[name] != "" && !isSecret)
 	}
 }

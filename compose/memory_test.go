@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
 )
 
 func TestTheHostBesideAShortPasswordIsRemembered(t *testing.T) {
@@ -47,8 +48,17 @@ func TestAWholeValueOfAServiceThatIsLeftOutSurvives(t *testing.T) {
 }
 
 func TestAnEnvFileUsesARememberedVariableLast(t *testing.T) {
+	first := cluster{}
+	first.apply(t, "a: {image: a, env_file: default.env}", "HOST=old")
+	p, _ := first.plan(t, "a: {image: a, env_file: default.env}", Options{Cluster: first})
+	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "the default in the files replaces its stored value") {
+		t.Errorf("the notes are %s", notes)
+	}
+
 	for settings, want := range map[string]string{
 		"env_file: own.env":                               "https://new/",
+		"env_file: blank.env":                             "https://old/",
+		"env_file: if.env":                                "https://old/",
 		"env_file: default.env":                           "https://default/",
 		"env_file: default.env, environment: {HOST: own}": "https://own/",
 	} {
@@ -60,7 +70,7 @@ func TestAnEnvFileUsesARememberedVariableLast(t *testing.T) {
 	}
 }
 
-func TestANewServiceRefersToNoValueThatTheSecretLacks(t *testing.T) {
+func TestAnAddedServiceRefersToNoValueThatTheSecretLacks(t *testing.T) {
 	const service = `{image: a, environment: {V_TOKEN: "Bearer ${STRIPE}"}}`
 	c := cluster{}
 	c.apply(t, "a: "+service, "STRIPE=a-very-long-token")
@@ -96,5 +106,58 @@ func TestASecretVariableMayFollowADollarSign(t *testing.T) {
 	_, err := read(t, services, Options{Cluster: c})
 	if err == nil || !strings.Contains(err.Error(), "services.a.environment.V: ADMIN_SECRET is not set") {
 		t.Errorf("without the variable: got %v, want a refusal", err)
+	}
+}
+
+func TestARememberedVariableMayChangeWhereNoSpecShowsIt(t *testing.T) {
+	const services = `a: {image: a, profiles: [jobs], environment: {V: "${URL}"}}, b: {image: b}`
+	c := cluster{}
+	c.apply(t, services, "COMPOSE_PROFILES=jobs", "URL=redis://old")
+	c.applyAll(t, services, "URL=redis://new")
+	if got := c.apply(t, services, "COMPOSE_PROFILES=jobs"); got != "redis://new" {
+		t.Errorf("got %q, want redis://new", got)
+	}
+
+	c.applyAll(t, services, "URL=redis://:hidden@new")
+	if text := fmt.Sprint(c[config.Key("p", inventory)]); strings.Contains(text, "hidden") {
+		t.Errorf("the inventory is %s", text)
+	}
+}
+
+func TestAServiceThatIsLeftOutBringsNoEmptiedVariableBack(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "${MAIL_TOKEN}"}}, j: {image: j, profiles: [jobs], environment: {V: "${MAIL_TOKEN}%s"}}`
+	c := cluster{}
+	c.apply(t, fmt.Sprintf(services, ""), "COMPOSE_PROFILES=jobs", "MAIL_TOKEN=a-very-long-token")
+	c.apply(t, fmt.Sprintf(services, ""), "MAIL_TOKEN=")
+	for range 2 {
+		if got := c.apply(t, fmt.Sprintf(services, "${NEW}")); got != "" {
+			t.Errorf("got %q, want an empty value", got)
+		}
+	}
+}
+
+func TestATokenBesideAPasswordStaysInTheSecret(t *testing.T) {
+	const services = `a: {image: a, environment: {V_TOKEN: "${DB_PASSWORD}:${STRIPE}"}}`
+	c := cluster{}
+	want := c.apply(t, services, "DB_PASSWORD=short", "STRIPE=a-hidden-token")
+	for key, fields := range c {
+		if text := fmt.Sprint(fields); !secret.Is(key) && strings.Contains(text, "hidden") {
+			t.Errorf("%s is %s", key, text)
+		}
+	}
+
+	c.applyAll(t, services)
+	if got := c[secret.Key("p", variablesSecret)].Map(secret.Values)["a.V_TOKEN"]; got != want {
+		t.Errorf("an apply without the variables stores %q, want %q", got, want)
+	}
+}
+
+func TestTheHostIsRememberedWhenItsPasswordBecomesShort(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "postgres://shop:${DB_TOKEN}@${DB_HOST}/shop"}}`
+	c := cluster{}
+	c.apply(t, services, "DB_TOKEN=a-very-long-password", "DB_HOST=primary")
+	want := c.apply(t, services, "DB_TOKEN=short", "DB_HOST=primary")
+	if got := c.apply(t, services); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

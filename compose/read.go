@@ -235,7 +235,7 @@ func (p *conversion) convert(without []string) error {
 	p.remember()
 	if p.hasCluster {
 		p.settleReferences()
-		p.remember() // the specs may show more variables now
+		p.remember() // a deployed text that stays may show more variables
 	}
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")

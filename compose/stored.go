@@ -80,7 +80,7 @@ func (p *conversion) variable(name string) (string, bool) {
 	if text, set := p.outerVariable(name); set {
 		return text, true
 	}
-	return p.vars.recall(name)
+	return p.vars.recall(name, false)
 }
 
 // outerVariable returns a variable of the environment or of .env, and records its use.
@@ -92,12 +92,24 @@ func (p *conversion) outerVariable(name string) (string, bool) {
 	return text, set
 }
 
-// recall returns the stored value of a variable that is not secret.
-func (v *variables) recall(name string) (string, bool) {
+// recall returns the stored value of a variable that is not secret. A default in the files takes precedence.
+func (v *variables) recall(name string, hasDefault bool) (string, bool) {
+	if hasDefault {
+		v.useDefault(name)
+		return "", false
+	}
 	if v.stored().memory[name] == "" {
 		return "", false
 	}
 	return v.keep(name), true
+}
+
+// useDefault records that a variable which is not set gets the default in the files.
+func (v *variables) useDefault(name string) {
+	v.defaulted[name] = true
+	if v.stored().memory[name] != "" {
+		v.project.note("%s is not set, so the default in the files replaces its stored value", name)
+	}
 }
 
 // passOn records the variables that a service passes on under their own names, and gives the missing ones their stored values.

@@ -138,10 +138,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 			return value, true
 		}
 		if regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`).MatchString(text) {
-			v.defaulted[name] = true
-			if v.stored().memory[name] != "" {
-				v.project.note("%s is not set, so the default in the files replaces its stored value", name)
-			}
+			v.useDefault(name)
 			return "", false
 		}
 		// The parser also evaluates the B of ${A:-${B}} if A has a value.

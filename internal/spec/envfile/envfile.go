@@ -36,8 +36,8 @@ type Reader struct {
 	Values map[string]string
 	// Outer returns a variable that takes precedence over Values in ${NAME}. It may be nil.
 	Outer func(name string) (string, bool)
-	// Fallback returns a variable that is not set, and has no default. It may be nil.
-	Fallback func(name string) (string, bool)
+	// Fallback returns a variable that has no value. hasDefault says that the file gives it a default. It may be nil.
+	Fallback func(name string, hasDefault bool) (string, bool)
 	// Warnings lists the places where a value has lost a part, or gained a comment.
 	Warnings []string
 	// Lacks gets the variables that are missing from each value. Only ${NAME} counts, since $NAME may be a part of a password. It may be nil.
@@ -127,8 +127,10 @@ func (r *Reader) lookUp(name string, hasDefault bool) (string, bool) {
 	}
 
 	value, ok := r.Values[name]
-	if !ok && !hasDefault && r.Fallback != nil {
-		return r.Fallback(name)
+	if value == "" && r.Fallback != nil {
+		if fallback, found := r.Fallback(name, hasDefault); found {
+			return fallback, true
+		}
 	}
 	return value, ok
 }
@@ -150,7 +152,7 @@ func (r *Reader) evaluate(s statement, place string) error {
 
 	optional, hasDefault := map[string]bool{}, map[string]bool{}
 	for _, match := range withDefault.FindAllStringSubmatch(s.text, -1) {
-		optional[match[1]], hasDefault[match[1]] = true, match[2] != "?"
+		optional[match[1]], hasDefault[match[1]] = true, match[2] == "-"
 	}
 
 	values, err := dotenv.UnmarshalWithLookup(s.text+"\n", func(name string) (string, bool) {
