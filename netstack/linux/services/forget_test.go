@@ -15,7 +15,15 @@ func TestForgettingAPodSparesNewConnectionsFromTheSamePorts(t *testing.T) {
 	const firstPort, ports = 10000, 900
 	w := newWorld(t, 3)
 	w.Serve(1, 8080)
-	w.Serve(2, 8080)
+
+	// The second pod keeps its connections open. Conntrack takes a repeated FIN of one side for the close of both.
+	var listener net.Listener
+	check(t, w.In(w.Pods[2].Space, func() (err error) {
+		listener, err = net.Listen("tcp", ":8080")
+		return err
+	}))
+	defer listener.Close()
+
 	connectAll := func(use func(net.Conn)) {
 		check(t, w.In(w.Pods[0].Space, func() error {
 			for i := range ports {
