@@ -279,14 +279,14 @@ func (c *cluster) checkReleasedOutput(t *testing.T, release string) {
 	}
 }
 
-// lostKeys returns the keys of a released answer that a command does not print. It waits for them, since some findings need a
-// container of a certain age.
+// lostKeys returns the keys of a released answer that a command does not print. It waits for them: some findings need a
+// container of a certain age, and after a boot an alert needs several rounds until it waits for a problem again.
 func (c *cluster) lostKeys(t *testing.T, command string, released any) []string {
 	lost := map[string]bool{}
 	addKeys(lost, "", released)
 	delete(lost, ".lastEdit") // `why` prints it only for a day
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	for {
 		printed := map[string]bool{}
