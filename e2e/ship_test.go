@@ -147,9 +147,13 @@ func (s shipper) deployUnderLoad(t *testing.T) {
 	}
 
 	orders := fmt.Sprint(visitors.asked.Load())
-	until(t, "each of the "+orders+" tasks was done once", func() bool {
-		return s.query(t, "shop", "select count(*) from tasks where done = 1") == orders
+	until(t, "the worker has claimed all tasks", func() bool {
+		return s.query(t, "shop", "select count(*) from tasks where not claimed") == "0"
 	})
+	until(t, "no claimed task is lost", func() bool { return s.query(t, "shop", "select count(*) from tasks where done = 0") == "0" })
+	if got := s.query(t, "shop", "select done, count(*) from tasks group by done"); got != "1|"+orders {
+		t.Errorf("want %s tasks that were done once; times|tasks:\n%s", orders, got)
+	}
 	if uploads := len(strings.Fields(s.must(t, 2, "exec", "shop/web", "--", "/usr/bin/ls", "/uploads"))); fmt.Sprint(uploads) != orders {
 		t.Errorf("%d uploads of %s orders", uploads, orders)
 	}

@@ -13,7 +13,7 @@ services:
       - |
         PATH=$$PATH:$$(echo /usr/lib/postgresql/*/bin | tr " " :) NOBODY="setpriv --reuid 65534 --regid 65534 --clear-groups"
         test -d $$PGDATA || { chown 65534 /data && $$NOBODY initdb -N && echo host all all all trust >>$$PGDATA/pg_hba.conf; }
-        exec $$NOBODY postgres -h "*" -k ""
+        exec $$NOBODY postgres -h "*" -k "" -c fsync=off
     environment: {PGDATA: /data/pg}
     stop_signal: SIGINT
     healthcheck: {test: [CMD, /usr/bin/sh, -c, "exec /usr/lib/postgresql/*/bin/pg_isready -h localhost -U nobody -d postgres"], interval: 1s, start_period: 1m}

@@ -4,20 +4,23 @@ import json
 import os
 import signal
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterable
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import psycopg2
 
 RELEASE = json.loads(Path("/app/release.json").read_text())
+THREAD = threading.local()
 
 
 def sql(statement: str, *values: object) -> list[tuple[Any, ...]]:
-    """Runs a statement in a transaction of its own."""
-    with closing(psycopg2.connect("host=db user=nobody dbname=postgres")) as db, db, db.cursor() as cursor:
+    """Runs a statement in a transaction of its own, on the thread's connection."""
+    if not hasattr(THREAD, "db") or THREAD.db.closed:
+        THREAD.db = psycopg2.connect("host=db user=nobody dbname=postgres")
+    with THREAD.db, THREAD.db.cursor() as cursor:
         cursor.execute(statement, values)
         return cursor.fetchall() if cursor.description else []
 
@@ -32,17 +35,16 @@ def app(request: dict[str, Any], respond: Callable[[str, list[tuple[str, str]]],
 
 
 def work() -> None:
-    """Claims tasks one by one, so a task is lost if the worker is killed in the middle of it."""
+    """Claims all waiting tasks, so they are lost if the worker is killed in the middle of them."""
     if RELEASE.get("brokenWorker"):
         sys.exit("this worker is broken")
 
     stopping: list[int] = []
     signal.signal(signal.SIGTERM, lambda number, _: stopping.append(number))
     while not stopping:
-        claimed = sql("update tasks set claimed = true where id = (select min(id) from tasks where not claimed) returning id")
-        time.sleep(0.02)
-        for (task,) in claimed:
-            sql("update tasks set done = done + 1 where id = %s", task)
+        claimed = sql("update tasks set claimed = true where not claimed returning id")
+        time.sleep(0.2)
+        sql("update tasks set done = done + 1 where id = any(%s)", [task for (task,) in claimed])
 
 
 def migrate() -> None:
