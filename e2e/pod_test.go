@@ -47,12 +47,14 @@ func TestEveryMachineTellsTheSame(t *testing.T) {
 	c.remove(t, "same")
 	c.apply(t, 2, "alice", podSpec{name: "same", args: serve}.String())
 	at := c.awaitReady(t, 1, "same")
+	c.awaitSaid(t, 1, listening, "logs", "same") // a pod without a probe is ready before its program prints
 	for n := 1; n <= machines; n++ {
 		s := c.awaitReady(t, n, "same")
 		if s.status("address") != at.status("address") || s.status("machine") != at.status("machine") {
 			t.Errorf("m%d says %v, m1 says %v", n, s.GetObject().GetStatus(), at.GetObject().GetStatus())
 		}
-		says(t, c.must(t, n, "status", "same"), "pod/same revision 1: converged", "✓ ready", "✓ container", "✓ schedule", "last lines:", "hello: listening on", fmt.Sprintf("as seen from m%d", n))
+		says(t, c.must(t, n, "status", "same"), "pod/same revision 1: converged", "✓ ready", "✓ container", "✓ schedule",
+			"last lines:", listening, fmt.Sprintf("as seen from m%d", n))
 	}
 	hash := func(n int) string { return c.must(t, n, "debug", "state-hash") }
 	until(t, "equal hashes of the state", func() bool { return hash(1) == hash(2) && hash(2) == hash(3) })
