@@ -28,7 +28,7 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 
 		for name, old := range deployed {
 			at, text := service+"."+name, value(s.Environment[name])
-			if lacks := p.vars.newlyMissing(p.vars.lacks[at]); len(lacks) > 0 && p.vars.loses(old, text) {
+			if lacks := p.vars.needed(at, old, text); len(lacks) > 0 {
 				if isSelected {
 					p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
 						service, name, lacks[0])
@@ -115,6 +115,25 @@ func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types
 		}
 	}
 	return left, nil
+}
+
+// needed returns the missing variables without which the new text of SERVICE.NAME can't replace the deployed one.
+func (v *variables) needed(at, deployed, text string) []string {
+	names := v.escapedIn(text)
+	if v.loses(deployed, text) {
+		names = append(names, v.newlyMissing(v.lacks[at])...)
+	}
+	return names
+}
+
+// escapedIn returns the missing variables whose references in a text follow a $, and so would not be replaced.
+func (v *variables) escapedIn(text string) (names []string) {
+	for _, m := range escapedReference.FindAllStringSubmatch(text, -1) {
+		if v.given[m[1]] == referenceTo(m[1]) {
+			names = append(names, m[1])
+		}
+	}
+	return names
 }
 
 // newlyMissing returns those of some missing variables that were not empty in the last apply too.

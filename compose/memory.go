@@ -90,8 +90,8 @@ func (m memory) trim() (removed []string) {
 	return removed
 }
 
-// plainTest returns a function that reports whether the value of a variable can be read in the objects anyway, or its last one could
-// and the new one is no secret. One that is also in the secret must be a whole field.
+// plainTest returns a function that reports whether a variable may be remembered. It may if a spec shows its value, and one that was
+// remembered stays so until its value is secret. A variable that is also in the secret must fill a whole field.
 func (p *conversion) plainTest() func(name, value string) bool {
 	var fields []string
 	for key, object := range p.Objects {

@@ -2,9 +2,11 @@ package compose
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )
@@ -103,9 +105,16 @@ func TestASecretVariableMayFollowADollarSign(t *testing.T) {
 		t.Errorf("the cluster has %s", text)
 	}
 
-	_, err := read(t, services, Options{Cluster: c})
-	if err == nil || !strings.Contains(err.Error(), "services.a.environment.V: ADMIN_SECRET is not set") {
-		t.Errorf("without the variable: got %v, want a refusal", err)
+	key := api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
+	want := c[key]
+	c.applyAll(t, services)
+	if !maps.Equal(c[key], want) {
+		t.Errorf("an apply without the variable gives %v, want %v", c[key], want)
+	}
+
+	p, _ := cluster{}.plan(t, services, Options{Cluster: cluster{}})
+	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "services.a.environment.V is wrong") {
+		t.Errorf("a first apply without the variable has the notes %s", notes)
 	}
 }
 

@@ -284,8 +284,8 @@ func (s *service) environment() {
 		if value == nil { // as in Compose, the container doesn't get it
 			continue
 		}
-		if m := escapedReference.FindStringSubmatch(*value); m != nil && s.vars.given[m[1]] == referenceTo(m[1]) {
-			s.refuse("environment."+name, "%s is not set, and a generated or stored value can't follow a $; set it in .env", m[1])
+		if missing := s.vars.escapedIn(*value); len(missing) > 0 {
+			s.note("%s.environment.%s is wrong, since a generated or stored value can't follow a $; set %s in .env", s.path, name, missing[0])
 		}
 
 		text := s.vars.conceal(*value)
