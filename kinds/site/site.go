@@ -30,7 +30,9 @@ var table = api.Table{
 		"over IPv6 and IPv4, so the DNS names of its hosts can point to any machine. Options apply in this order: " +
 		"trustedProxies, tls and canonicalHost, allow, rateLimit, cors, redirects, maxBody, auth, stripPath, headers.request, " +
 		"compress, headers.response. A request's headers may have 32Ki. A machine serves 2,048 requests over 4,096 " +
-		"connections at a time; beyond that, it ends those of the client with the most.",
+		"connections at a time; beyond that, it ends those of the client with the most. While pods restart, it holds up to 1,024 " +
+		"requests, and HTTP/2 bodies of large or unknown length on up to 128 connections. One site gets at most half of the places " +
+		"that others leave free, and one namespace two thirds.",
 	Fields: slices.Concat([]api.Field{
 		{Path: "spec.hosts", Type: api.TypeStrings, Spell: spellHost,
 			Doc: "The site's host names, as in [shop.example.com, \"*.shop.example.com\"]. By default, all hosts that no other site names."},
