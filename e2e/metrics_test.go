@@ -50,7 +50,7 @@ spec: {hosts: [plain.test], to: "gauged:http"}
 kind: Job
 name: flop
 spec:
-  containers: {app: {image: %[1]s, args: [--exit-code, "3", --exit-after, 1s]}}
+  containers: {app: {image: %[1]s, args: [--exit-code, "3", --exit-after, 0s]}}
 ---
 kind: Pod
 name: glutton
@@ -243,6 +243,8 @@ func TestChartsOutliveThePodAndThePeer(t *testing.T) {
 	c := need(t)
 	began := time.Now()
 	running := c.runMeasured(t)
+	c.remove(t, "job/chore") // it keeps running, since a pod that ends between two readings has no figures
+	c.apply(t, 1, "alice", fmt.Sprintf(`{kind: Job, name: chore, spec: {containers: {app: {image: %q}}}}`, helloImage))
 	pod, host := "pod/"+running.GetObject().GetKey().GetName(), int(running.status("machine")[1]-'0')
 	awaitAbove := func(key, name string, least float64, since time.Time) {
 		t.Helper()
@@ -256,7 +258,7 @@ func TestChartsOutliveThePodAndThePeer(t *testing.T) {
 		least     float64
 	}{
 		{pod, "memory", 20 << 20}, {pod, "cpu", 0}, {"deployment/gauged", "sent", 0}, {"deployment/gauged", "requests", 0},
-		{"site/plain", "latency_p99", 0}, {"volume/gauged-0-data", "disk_used", -1}, {"pod/glutton", "restarts", 0}, {"job/flop", "memory", -1},
+		{"site/plain", "latency_p99", 0}, {"volume/gauged-0-data", "disk_used", -1}, {"pod/glutton", "restarts", 0}, {"job/chore", "memory", 0},
 		{"machine/m1", "disk_size", 0}, {"machine/m1", "received", 0}, {"", "requests", 0}, {"", "cpu", 0},
 	} {
 		awaitAbove(want.key, want.name, want.least, began)
