@@ -41,6 +41,10 @@ type Pulse struct {
 	counts    []count
 	reported  Report
 	told      bool
+	// toldAt is the time of the last report. Another reason for the same failure is reported only after pause, which doubles each
+	// time: every report is a write to the log, and some answers differ whenever they are given.
+	toldAt time.Time
+	pause  time.Duration
 }
 
 // count holds one probe's consecutive answers.
@@ -110,7 +114,7 @@ func (p *Pulse) find(name string) *count {
 var ErrNotAsked = errors.New("the container could not be asked")
 
 // Note adds an answer: nil if it is good, and otherwise the problem. It returns the state of the
-// container, and whether that has changed. After [ErrNotAsked] the probe only runs again.
+// container, and whether to report it. After [ErrNotAsked] the probe only runs again.
 func (p *Pulse) Note(probe string, now time.Time, bad error) (Report, bool) {
 	c := p.find(probe)
 	if c == nil {
@@ -129,11 +133,19 @@ func (p *Pulse) Note(probe string, now time.Time, bad error) (Report, bool) {
 		p.begin(now)
 	}
 	r, known := p.report()
-	news := known && (!p.told || r.Ready != p.reported.Ready || r.Dead != p.reported.Dead)
-	if news {
-		p.reported, p.told = r, true
+	switch {
+	case !known:
+		return r, false
+	case !p.told || r.Ready != p.reported.Ready || r.Dead != p.reported.Dead:
+		p.pause = time.Second
+	case r != p.reported && now.Sub(p.toldAt) >= p.pause:
+		p.pause *= 2
+	default:
+		return r, false
 	}
-	return r, news
+
+	p.reported, p.told, p.toldAt = r, true, now
+	return r, true
 }
 
 // Passing reports whether all probes pass. Unlike [Report.Ready], that takes a good answer to the liveness probe.

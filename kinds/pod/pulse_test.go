@@ -3,6 +3,7 @@ package pod
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -146,5 +147,29 @@ func TestWhatIsNotAskedCountsForNothing(t *testing.T) {
 	a.until(t, 2*time.Hour, func(string, time.Duration) error { return errRefused })
 	if len(a.log) != 2 {
 		t.Errorf("a container that refuses was reported as %q", a.log)
+	}
+}
+
+func TestReportNamesThePresentReason(t *testing.T) {
+	a := ask(Probe{Name: ProbeReadiness, Period: time.Second})
+	a.until(t, time.Minute, func(_ string, at time.Duration) error {
+		if at < 10*time.Second {
+			return errors.New("connection refused")
+		}
+		return errRefused
+	})
+
+	a.wantLog(t, "1.5s ready=false dead=false ReadinessFailed", "10.5s ready=false dead=false ReadinessFailed")
+	if got := a.pulse.reported.Message; !strings.HasSuffix(got, errRefused.Error()) {
+		t.Errorf("the last report is %q, want the reason %q", got, errRefused)
+	}
+}
+
+func TestReasonThatKeepsChangingIsRarelyReported(t *testing.T) {
+	a := ask(Probe{Name: ProbeReadiness})
+	a.until(t, 24*time.Hour, func(_ string, at time.Duration) error { return fmt.Errorf("not ready after %s", at) })
+
+	if len(a.log) > 20 {
+		t.Errorf("%d reports in a day, want at most 20: %q", len(a.log), a.log)
 	}
 }
