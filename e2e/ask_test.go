@@ -215,11 +215,17 @@ func (c *cluster) awaitGone(t *testing.T, n int, key string) {
 // cores.
 func until(t testing.TB, what string, met func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience) // cleanups use it too
+	untilWithin(t, patience, what, met)
+}
+
+// untilWithin is [until] for a condition that takes long by design.
+func untilWithin(t testing.TB, limit time.Duration, what string, met func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), limit) // cleanups use it too
 	defer cancel()
 	for begin := time.Now(); !met(); {
 		if !wake.After(ctx, tick+min(time.Since(begin)/8, 15*tick)) {
-			t.Fatalf("%s: not after %s", what, patience)
+			t.Fatalf("%s: not after %s", what, limit)
 		}
 	}
 }

@@ -93,10 +93,10 @@ func TestDeployWaitsForTheHealthcheckOfADockerfile(t *testing.T) {
 	c.remove(t, "deployment/slow")
 	dir, write := c.workshop(t)
 	write("Dockerfile", dockerfile+`CMD ["--fail-ready"]
-HEALTHCHECK --interval=1s --timeout=1s --start-period=7s --retries=1 CMD ["/hello", "--get", "http://[::1]:8080/ready"]
+HEALTHCHECK --interval=1s --timeout=1s --start-period=17s --retries=1 CMD ["/hello", "--get", "http://[::1]:8080/ready"]
 `)
 
-	a := c.ask(t, 1, "", "deploy", dir, "--builder", "podman", "--name", "slow", "--timeout", "5s")
+	a := c.ask(t, 1, "", "deploy", dir, "--builder", "podman", "--name", "slow", "--timeout", "15s")
 	says(t, a.String(), "exit code 1", "the readiness probe of container app (/hello --get http://[::1]:8080/ready) fails")
 }
 

@@ -21,12 +21,12 @@ func (c *cluster) deploy(t *testing.T, name, args string) {
 	c.apply(t, 1, "alice", spec("new", args))
 }
 
-// greetings returns the greeting of each pod of a deployment.
+// greetings returns the first three letters of the greeting of each pod of a deployment, or blanks for a pod that does not answer.
 func (c *cluster) greetings(t *testing.T, s seen) (out string) {
 	t.Helper()
 	for i := range 3 {
 		pod := s.status(fmt.Sprintf("slots.%d.pod", i))
-		out += c.must(t, 2, "exec", pod, "--", "/bin/hello", "--get", "http://[::1]:8080/")[:3] + " "
+		out += fmt.Sprintf("%-3.3s ", c.ask(t, 2, "", "exec", pod, "--", "/bin/hello", "--get", "http://[::1]:8080/").out)
 	}
 	return out
 }

@@ -25,9 +25,9 @@ func (c *cluster) plan(t *testing.T, n int, spec string) string {
 func TestNewArgumentsRestartInPlace(t *testing.T) {
 	c := need(t)
 	c.remove(t, "inplace")
-	pod := podSpec{name: "inplace", args: serve, cpu: "100m", memory: "32Mi"}
+	pod := podSpec{name: "inplace", args: serve, cpu: "100m", memory: "32Mi", probes: readyOnceListening}
 	c.apply(t, 3, "alice", pod.String())
-	before := c.awaitReady(t, 3, "inplace")
+	before := c.awaitReady(t, 1, "inplace")
 	network := networkOf(t, before.number("containers.app.pid"))
 
 	pod.args = `[--listen, "[::]:8080", --fail-ready]`
@@ -71,7 +71,7 @@ func TestNewImageRestartsInPlace(t *testing.T) {
 	c.remove(t, "newimage")
 	pod := podSpec{name: "newimage", args: serve}
 	c.apply(t, 1, "alice", pod.String())
-	before := c.awaitReady(t, 1, "newimage")
+	before := c.awaitReady(t, 3, "newimage")
 	pod.image = helloAgain
 	says(t, c.plan(t, 3, pod.String()), "rerun   image", "rerun   container", "stay", "schedule, admit, address, network, storage")
 	c.apply(t, 3, "alice", pod.String())

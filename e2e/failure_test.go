@@ -217,7 +217,7 @@ func TestRebootWithoutAnyOtherMachine(t *testing.T) {
 	c.remove(t, "hermit", "hermits-friend")
 	c.must(t, 1, "machine", "label", "m2", "cell=yes")
 	t.Cleanup(func() { c.must(t, 1, "machine", "label", "m2", "cell-") })
-	c.apply(t, 1, "alice", podSpec{name: "hermit", args: serve, require: "cell: yes"}.String())
+	c.apply(t, 1, "alice", podSpec{name: "hermit", args: serve, probes: readyOnceListening, require: "cell: yes"}.String())
 	before := c.awaitReady(t, 2, "hermit")
 	c.whole(t)
 

@@ -48,6 +48,9 @@ func TestASiteIsNotJustReadyIfNothingListensOnItsPort(t *testing.T) {
 	says(t, c.ask(t, 1, deafSite, "apply", "-f", "-").String(), "created")
 
 	const cause = "nothing listens on port http (9090); the pod listens on 8080"
+	untilWithin(t, 2*patience, "a periodic check finds the port", func() bool { // the first one may come too early for the pod
+		return strings.Contains(c.ask(t, 1, "", "status", "site/deaf").out, cause)
+	})
 	for n := 1; n <= machines; n++ { // status asks no other machine
 		says(t, c.awaitSaid(t, n, cause, "status", "site/deaf").out, "converged, not serving")
 	}

@@ -35,7 +35,7 @@ func TestRollbackBringsTheExactOldSpecBack(t *testing.T) {
 	if d := differences(old, c.specOf(t, 3, "back")); len(d) > 0 {
 		t.Errorf("after the rollback the spec differs from the old one in %v", d)
 	}
-	says(t, c.must(t, 3, "exec", "back", "--", "/bin/hello", "--get", "http://[::1]:8080/"), "hello from back")
+	c.awaitFetch(t, "back", "http://[::1]:8080/", "hello from back")
 	// A rollback is a revision like any other, and can be undone.
 	c.must(t, 1, "rollback", "back", "--to", "2")
 	c.awaitRev(t, 1, "back", "4")
@@ -123,7 +123,7 @@ func TestRollbackUndeletes(t *testing.T) {
 	before := c.awaitReady(t, 1, "undead")
 	old := c.specOf(t, 1, "undead")
 	c.must(t, 2, "--as", "bob", "delete", "undead")
-	c.awaitGone(t, 1, "undead")
+	c.awaitGone(t, 3, "undead")
 	if alive(before.number("containers.app.pid")) {
 		t.Error("a deleted pod still runs")
 	}

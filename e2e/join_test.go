@@ -144,12 +144,13 @@ func TestReinstalledMachineTakesItsPlaceAgain(t *testing.T) {
 	g.start(t, "up")
 	c.awaitMachines(t, machines+1)
 	c.awaitPhase(t, 2, g.name, "ready") // m2 lists it from the log, maybe before gossip has reported it
+
+	token, otherDisk := c.invite(t, 2), "--data="+t.TempDir()
+	refuses(t, g.join(t, token, otherDisk), g.name, "--replace")
+	refuses(t, g.join(t, token, otherDisk, "--replace", g.name), g.name, "is alive", "only a silent machine can be replaced")
+
 	g.stop(t, syscall.SIGKILL)
 	g.forget(t)
-
-	token := c.invite(t, 2)
-	refuses(t, g.join(t, token), g.name, "--replace")
-	refuses(t, g.join(t, token, "--replace", g.name), g.name, "is alive", "only a silent machine can be replaced")
 	c.awaitPhase(t, 2, g.name, "silent")
 	if a := g.join(t, token, "--replace", g.name); a.code != 0 {
 		t.Fatal(a)

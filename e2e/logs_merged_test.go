@@ -41,10 +41,22 @@ func (c *cluster) checkLogsEndAtATime(t *testing.T, pod string) {
 	var line struct{ Time string }
 	check(t, json.Unmarshal([]byte(third), &line))
 
+	var want string // --until includes its whole millisecond, and a stalled program prints several lines in one
+	millisecond := line.Time[:len("2006-01-02T15:04:05.000")]
+	until(t, "the pod has a later line", func() bool {
+		all := c.must(t, 1, "logs", "pod/talk/"+pod, "-o", "json")
+		for printed := range strings.Lines(all) {
+			if strings.Contains(printed, millisecond) {
+				want = printed
+			}
+		}
+		return !strings.HasSuffix(all, want)
+	})
+
 	for n := 1; n <= machines; n++ {
 		for _, all := range []string{"--all=false", "--all"} {
-			if got := c.must(t, n, "logs", "pod/talk/"+pod, all, "--until", line.Time, "--tail", "1", "-o", "json"); got != third {
-				t.Errorf("with %s at m%d, the last line is %s, want %s", all, n, got, third)
+			if got := c.must(t, n, "logs", "pod/talk/"+pod, all, "--until", line.Time, "--tail", "1", "-o", "json"); got != want {
+				t.Errorf("with %s at m%d, the last line is %s, want %s", all, n, got, want)
 			}
 		}
 	}

@@ -53,12 +53,12 @@ func TestLan(t *testing.T) {
 			t.Fatalf("address %s is not of the LAN %s", a, node.IPv6.Masked())
 		}
 	}
-	outside := func(url string) (string, error) { return get(lanClient(stranger, strangerNumber), url) }
+	outside := lanClient(stranger, strangerNumber, busy)
 	for name, ask := range map[string]func() (string, error){
 		"pod to pod on another machine": func() (string, error) { return get(one.client(), two.url(t)) },
 		"and back":                      func() (string, error) { return get(two.client(), one.url(t)) },
-		"a stranger to a pod":           func() (string, error) { return outside(one.url(t)) },
-		"a stranger to another":         func() (string, error) { return outside(two.url(t)) },
+		"a stranger to a pod":           func() (string, error) { return get(outside, one.url(t)) },
+		"a stranger to another":         func() (string, error) { return get(outside, two.url(t)) },
 	} {
 		if answer, err := ask(); err != nil || !strings.HasPrefix(answer, "hello from ") {
 			t.Errorf("%s: %q, %v", name, answer, err)
@@ -69,7 +69,8 @@ func TestLan(t *testing.T) {
 		t.Errorf("the network of m2 shows no proxy for the pod:\n%s", out)
 	}
 
-	moved := c.moves(t, "one", func(url string) error { _, err := outside(url); return err }, func() {
+	hasty := lanClient(stranger, strangerNumber, moveAsk)
+	moved := c.moves(t, "one", func(url string) error { _, err := get(hasty, url); return err }, func() {
 		c.apply(t, 2, "alice", answering("one", "m2"))
 	})
 	if moved.status("machine") != "m2" || moved.status("address") != one.status("address") {
@@ -78,8 +79,8 @@ func TestLan(t *testing.T) {
 }
 
 // lanClient returns an HTTP client on a computer of a LAN. It opens a new connection for each request.
-func lanClient(l *lan.LAN, n int) *http.Client {
-	return clientWithin(func(f func() error) error { return l.Within(n, f) }, moveAsk)
+func lanClient(l *lan.LAN, n int, timeout time.Duration) *http.Client {
+	return clientWithin(func(f func() error) error { return l.Within(n, f) }, timeout)
 }
 
 // moveAsk is the timeout of a request while a pod moves.

@@ -46,7 +46,7 @@ func TestLoadBalancer(t *testing.T) {
 	c := need(t)
 	l := c.lan(t)
 	external := c.serveFromPool(t)
-	stranger := clientWithin(func(f func() error) error { return l.Within(guestNumber, f) }, time.Second)
+	stranger := lanClient(l, guestNumber, time.Second)
 	holders := map[string]int{}
 	t.Cleanup(func() {
 		for n := 1; n <= machines && t.Failed(); n++ {
@@ -61,7 +61,7 @@ func TestLoadBalancer(t *testing.T) {
 		})
 		by := map[string]bool{}
 		until(t, "all pods answer at "+url, func() bool {
-			answer, err := get(stranger, url)
+			answer, err := get(lanClient(l, guestNumber, busy), url)
 			if err != nil {
 				t.Fatalf("from %s: %v", url, err)
 			}
@@ -72,7 +72,7 @@ func TestLoadBalancer(t *testing.T) {
 			t.Errorf("a port that the service does not have answers at %s", address)
 		}
 		holders[address] = c.holderOf(t, address)
-		if _, err := get(clientWithin(func(f func() error) error { return l.Within(holders[address], f) }, busy), url); err != nil {
+		if _, err := get(lanClient(l, holders[address], busy), url); err != nil {
 			t.Errorf("from the machine that answers for %s: %v", address, err)
 		}
 	}

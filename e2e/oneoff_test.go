@@ -95,7 +95,9 @@ func TestOneOffCommands(t *testing.T) {
 	t.Run("it works while the app crashes, under the app's Allows", func(t *testing.T) {
 		says(t, c.ask(t, 2, "", "run", "--like", "shop/broken").String(), "exit code 3")
 		says(t, c.ask(t, 2, "", "run", "--like", "shop/broken", "hello", "--get", "http://db:8080/").String(), "connection refused")
-		says(t, c.must(t, 2, "run", "--like", "shop/web", "hello", "--get", "http://db:8080/"), "hello from db")
+
+		const retrying = `until /bin/hello --get http://db:8080/; do /usr/bin/sleep 0.2; done` // db's machine may not know the pod yet
+		says(t, shell(2, "", retrying), "exit code 0", "hello from db")
 	})
 
 	t.Run("a signal to peer reaches the command and its children", c.signalsReachCommands)

@@ -48,6 +48,7 @@ func (c *cluster) testWebsite(t *testing.T, argv []string) {
 	c.awaitText(t, 2, site, whyOnly(`blocked: website/front: website:serve: custom loop website is not attached on m\d`))
 	c.attachLoop(t, argv...)
 	first := c.awaitReady(t, 3, site)
+	c.awaitReady(t, 2, site)
 	says(t, c.must(t, 2, "get", "websites"), "OBJECT", "PODS", "READY", site, "ready", "2", "2")
 	c.sayGreeting(t, first, "good morning")
 
@@ -58,6 +59,7 @@ func (c *cluster) testWebsite(t *testing.T, argv []string) {
 
 	c.apply(t, 2, "alice", website("greeting: good evening, pods: 2"))
 	second := c.awaitRev(t, 3, site, "2")
+	c.awaitRev(t, 1, site, "2")
 	c.sayGreeting(t, second, "good evening")
 	if fmt.Sprint(c.podsOf(t)) == "[]" {
 		t.Fatal("the website has no pods")
@@ -93,8 +95,8 @@ func (c *cluster) sayGreeting(t *testing.T, s seen, want string) {
 	if len(pods) != 2 || s.number("loops.website.ready") != 2 {
 		t.Fatalf("the pods are %v, of which %d serve", pods, s.number("loops.website.ready"))
 	}
-	for _, pod := range pods {
-		says(t, c.must(t, 2, "exec", pod, "--", "/bin/hello", "--get", "http://[::1]:8080/"), want)
+	for _, pod := range pods { // without probes, they serve before they listen
+		c.awaitSaid(t, 2, want, "exec", pod, "--", "/bin/hello", "--get", "http://[::1]:8080/")
 	}
 }
 

@@ -66,8 +66,9 @@ func TestContainersOfAPodShareItsAddress(t *testing.T) {
 	c.remove(t, "pair")
 	spec := podSpec{name: "pair", args: serve}.String()
 	spec = strings.Replace(spec, "    app:\n", "    helper:\n      image: localhost/hello:2\n      args: [--listen, \"[::]:8081\"]\n      env: {GREETING: psst}\n    app:\n", 1)
+	spec = strings.Replace(spec, "    helper:\n", "    helper:\n      probes: {readiness: {tcp: 8081, period: 500ms}}\n", 1)
 	c.apply(t, 1, "alice", spec)
-	c.awaitReady(t, 1, "pair")
+	c.awaitReady(t, 2, "pair")
 	if got := c.must(t, 2, "exec", "pair", "-c", "app", "--", "/bin/hello", "--get", "http://[::1]:8081/"); got != "psst from pair\n" {
 		t.Errorf("app asked its helper and got %q", got)
 	}
@@ -84,7 +85,7 @@ func TestContainersOfAPodShareItsAddress(t *testing.T) {
 func TestContainerGetsWhatItsSpecSays(t *testing.T) {
 	c := need(t)
 	c.remove(t, "limits")
-	spec := podSpec{name: "limits", args: serve, cpu: "250m", memory: "48Mi"}.String()
+	spec := podSpec{name: "limits", args: serve, cpu: "250m", memory: "48Mi", probes: readyOnceListening}.String()
 	spec = strings.Replace(spec, "      args:", "      env: {GREETING: good day}\n      args:", 1)
 	c.apply(t, 1, "alice", spec)
 	s := c.awaitReady(t, 1, "limits")

@@ -63,7 +63,7 @@ func TestSidecarAndDeclarationsOfItsImage(t *testing.T) {
 kind: Pod
 name: held
 spec:
-  stop: {grace: 1s}
+  stop: {grace: 5s}
   containers:
     app: {image: "` + helloImage + `", probes: {readiness: {fromImage: check}}}
     side: {image: "localhost/declaring:1", role: sidecar, args: ["--listen=:82"], probes: {readiness: {fromImage: check}}, mounts: {m: {path: /kept, tmpfs: 1Mi}}}

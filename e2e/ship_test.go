@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -254,7 +255,9 @@ func (c *cluster) deployInAMixedCluster(t *testing.T) {
 	for n := 1; n <= 2; n++ {
 		refuses(t, today.ask(t, n, "", "deploy", "-f", file), "exited with code 3", "the version before is back")
 	}
-	says(t, today.must(t, 4, "history", "project/tiny"), "5 *", "works", "undone")
+	until(t, "m4 has the revisions and their outcomes", func() bool {
+		return regexp.MustCompile(`(?s)5 \*.*works.*undone`).MatchString(today.must(t, 4, "history", "project/tiny"))
+	})
 	refuses(t, today.ask(t, 1, "", "rollback", "project/tiny"), "too old")
 	today.must(t, 1, "delete", "project/tiny")
 	c.awaitGone(t, 1, "deployment/tiny/web")

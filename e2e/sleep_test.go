@@ -95,7 +95,8 @@ func urlOf(s seen) string { return "http://" + net.JoinHostPort(s.status("addres
 func TestAHundredRequestsWakeAPodOnceAndWriteNothing(t *testing.T) {
 	c := need(t)
 	c.remove(t, "nap")
-	probes := `probes: {readiness: {http: ":8080/ready", period: 100ms, failures: 1}, liveness: {tcp: 8080, period: 100ms, failures: 50}}`
+	probes := `probes: {startup: {tcp: 8080, period: 100ms, failures: 300},
+    readiness: {http: ":8080/ready", period: 100ms, timeout: 10s, failures: 1}, liveness: {tcp: 8080, period: 100ms, failures: 50}}`
 	c.apply(t, 1, "alice", sleeper("nap", probes, ""))
 	url := urlOf(c.awaitReady(t, 1, "nap"))
 	c.awaitAsleep(t, "nap")

@@ -19,8 +19,8 @@ func TestExecEndsWithTheCommandsExitCode(t *testing.T) {
 	c := need(t)
 	c.remove(t, "execed")
 	c.apply(t, 1, "alice", podSpec{name: "execed", args: serve}.String())
-	c.awaitReady(t, 1, "execed")
 	for n := 1; n <= machines; n++ { // on the pod's machine, and relayed from others
+		c.awaitReady(t, n, "execed")
 		a := c.ask(t, n, "", "exec", "execed", "--", "/bin/hello", "--listen=", "--exit-after", "0s", "--exit-code", "23")
 		if a.code != 23 || a.out != "hello: exiting with code 23\n" {
 			t.Errorf("exec at m%d: %v", n, a)
@@ -40,6 +40,7 @@ func TestLogsAreFollowedThroughRestarts(t *testing.T) {
 	c.awaitReady(t, 1, "logged")
 	until(t, "the first line", func() bool { return c.must(t, 1, "logs", "logged") != "" })
 	for n := 1; n <= machines; n++ {
+		c.awaitReady(t, n, "logged")
 		if got := c.must(t, n, "logs", "logged"); got != listening+"\n" {
 			t.Errorf("logs at m%d: %q", n, got)
 		}
@@ -100,8 +101,8 @@ func TestForwardCarriesConnections(t *testing.T) {
 	c := need(t)
 	c.remove(t, "forwarded")
 	c.apply(t, 1, "alice", podSpec{name: "forwarded", args: serve, probes: readyOnceListening}.String())
-	c.awaitReady(t, 1, "forwarded")
 	for n := 1; n <= machines; n++ {
+		c.awaitReady(t, n, "forwarded")
 		url := c.forward(t, n, "forwarded", "0:8080")
 		for range 3 {
 			if got := fetch(url); got != "hello from forwarded\n" {

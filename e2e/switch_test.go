@@ -22,7 +22,7 @@ func TestSwitchWhileAnotherIsInProgress(t *testing.T) {
 	refuses(t, c.ask(t, 1, "", "switch", "torn", "ready"), "pod/torn is being switched to running irreversibly", "peer switch pod/torn --cancel")
 	says(t, c.must(t, 1, "status", "torn"), "goal running, irreversibly, from stopped")
 	c.must(t, 1, "switch", "torn", "--cancel")
-	at(2, "stopped")
+	at(3, "stopped")
 	says(t, c.must(t, 3, "history", "torn"), "cancel the switch", "switch to running", "switch to stopped")
 	refuses(t, c.ask(t, 3, "", "switch", "torn", "nowhere"), "its targets are", "stopped", "deleted")
 	c.must(t, 1, "switch", "torn", "deleted")
@@ -36,7 +36,9 @@ func TestSwitchToADeclaredTarget(t *testing.T) {
 	c.apply(t, 1, "alice", podSpec{name: "staged", args: serve}.String())
 	address := c.awaitReady(t, 1, "staged").status("address")
 	c.apply(t, 1, "alice", "kind: Target\nname: staged\nspec: {kind: Pod, requires: [image, network], doc: All is there that a container needs.}\n")
-	c.await(t, 2, "target/staged", "part of the lifecycle", func(s seen) bool { return s.ready() })
+	for n := 1; n <= machines; n++ {
+		c.awaitReady(t, n, "target/staged")
+	}
 	c.must(t, 2, "switch", "staged", "staged")
 	c.must(t, 3, "wait", "staged", "--for", "staged")
 	s := c.await(t, 3, "staged", "at rest there", func(s seen) bool {
@@ -45,6 +47,7 @@ func TestSwitchToADeclaredTarget(t *testing.T) {
 	if s.status("address") != address {
 		t.Errorf("it has the address %s, and had %s", s.status("address"), address)
 	}
+	c.await(t, 1, "staged", "switched", func(s seen) bool { return s.GetGoal() == "staged" })
 	says(t, c.must(t, 1, "explain", "pod.lifecycle.target"), "ready, running, stopped, staged")
 	refuses(t, c.ask(t, 1, "", "delete", "target/staged"), "1 object (pod/staged)", "switch them to another target first")
 	c.apply(t, 3, "alice", podSpec{name: "staged", args: serve}.String()+"lifecycle: {target: staged}\n")

@@ -13,7 +13,7 @@ func TestTopShowsWhatContainersUse(t *testing.T) {
 	c.remove(t, "eater", "resting")
 	const holds = 40 << 20
 	c.apply(t, 1, "alice", set(
-		podSpec{name: "eater", args: `[--allocate, "41943040", --listen, "[::]:8080"]`, cpu: "500m", memory: "96Mi"},
+		podSpec{name: "eater", args: `[--allocate, "41943040", --listen, "[::]:8080"]`, cpu: "500m", memory: "96Mi", probes: readyOnceListening},
 		podSpec{name: "resting", args: serve, memory: "32Mi"},
 	))
 	eater := c.awaitReady(t, 2, "eater")

@@ -133,7 +133,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 
 	refuses(t, upgrade(broken(t, key, "exit 3")), "m1 failed to run bad", "exit status 3", "the upgrade has stopped")
 	refuses(t, upgrade(broken(t, key, "exec sleep 600"), "--timeout=5s"), "m1 failed to run bad", "does not answer")
-	says(t, c.must(t, 2, "upgrade", "status"), "m1", "failed", "m2", "waiting for m1", "m5", "waiting for m1")
+	says(t, c.awaitSaid(t, 2, "does not answer", "upgrade", "status").out, "m1", "failed", "m2", "waiting for m1", "m5", "waiting for m1")
 	says(t, c.must(t, 2, "upgrade", "pause"), "m2", "paused", "m5", "paused")
 
 	says(t, upgrade(good, "--only=m2,m4").String(), "exit code 0", "m1", "paused", "m2", "next", "done", "m3", "paused", "m4", "next", "done")

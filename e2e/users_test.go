@@ -98,6 +98,12 @@ func loginLine(t *testing.T, a answer) string {
 	return line
 }
 
+// awaitRefusal waits until no machine admits the laptop. It tries the others if one refuses, and they may not know of a removal yet.
+func (l *laptop) awaitRefusal(t *testing.T, reason string) {
+	t.Helper()
+	until(t, "all machines say: "+reason, func() bool { return strings.Contains(l.run(t, "", "get pods").err, reason) })
+}
+
 // add adds a user from an admin's laptop, and returns the user's own, logged in.
 func (l *laptop) add(t *testing.T, name, flags string) *laptop {
 	t.Helper()
@@ -173,15 +179,13 @@ func TestUsers(t *testing.T) {
 	t.Run("rights end", func(t *testing.T) { rightsEnd(t, alice, bob) })
 
 	c.ask(t, 1, "", "user", "remove", "alice")
-	refuses(t, alice.run(t, "", "get pods"), "belongs to no user")
+	alice.awaitRefusal(t, "belongs to no user")
 	alice.with(added.out).works(t, "", "user add alice --role admin --key "+alice.publicKey())
 
 	replacement := c.laptop(t, "ed25519")
 	replacement.works(t, "", loginLine(t, c.ask(t, 1, "", "user", "add", "alice", "--key", replacement.publicKey(), "--role", "admin")))
 	replacement.works(t, "", "user remove recovery")
-	until(t, "the recovery key is refused", func() bool {
-		return strings.Contains(alice.with(added.out).run(t, "", "user ls").err, "the token was removed")
-	})
+	alice.with(added.out).awaitRefusal(t, "the token was removed")
 
 	c.laboratory(t, "kill", "1", "--peer")
 	alice.works(t, "", "login", "logged in as alice")
@@ -372,6 +376,7 @@ func rightsEnd(t *testing.T, alice, bob *laptop) {
 
 	alice.works(t, "", "user remove bob --key "+bob.publicKey(), "keys: 0")
 	until(t, "the stream ends", func() bool { return len(ended) == 1 })
+	bob.awaitRefusal(t, "belongs to no user")
 	refuses(t, bob.run(t, "", "delete pod/shop/web"), "belongs to no user")
 	alice.works(t, "", "get pod/shop/web", "ready")
 }

@@ -237,7 +237,7 @@ func TestContainerThatMayEnd(t *testing.T) {
 		t.Errorf("a job that failed is %s", s.GetObject().GetVerdict())
 	}
 	says(t, c.ask(t, 3, "", "why", "ended").out, "blocked: pod/ended: container app exited with code 3, and won't be restarted", "peer logs pod/ended -c app", "peer restart pod/ended")
-	says(t, c.must(t, 2, "get", "pod/ended"), "ended with 3")
+	c.awaitSaid(t, 2, "ended with 3", "get", "pod/ended")
 }
 
 // The status shows how often a container was restarted.
