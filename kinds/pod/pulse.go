@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/retry"
 )
 
 // firstProbe is the delay of the first probe after a container's start. The delay doubles, up to
@@ -41,10 +42,10 @@ type Pulse struct {
 	counts    []count
 	reported  Report
 	told      bool
-	// toldAt is the time of the last report. Another reason for the same failure is reported only after pause, which doubles each
-	// time: every report is a write to the log, and some answers differ whenever they are given.
-	toldAt time.Time
-	pause  time.Duration
+	// A new reason for the same failure is not reported before quietUntil. The pauses grow, because each report is a write to the
+	// log, and some probes print a different message each time.
+	quietUntil time.Time
+	pauses     retry.Backoff
 }
 
 // count holds one probe's consecutive answers.
@@ -73,7 +74,7 @@ type Report struct {
 
 // NewPulse returns the pulse of a container that has just been found running.
 func NewPulse(container string, probes []Probe, now time.Time) *Pulse {
-	p := &Pulse{container: container}
+	p := &Pulse{container: container, pauses: retry.Backoff{First: time.Second, Max: retry.NoLimit}}
 	for _, probe := range probes {
 		p.counts = append(p.counts, count{probe: probe, delay: min(firstProbe, probe.Period), due: now.Add(min(firstProbe, probe.Period)), counted: now})
 	}
@@ -137,14 +138,13 @@ func (p *Pulse) Note(probe string, now time.Time, bad error) (Report, bool) {
 	case !known:
 		return r, false
 	case !p.told || r.Ready != p.reported.Ready || r.Dead != p.reported.Dead:
-		p.pause = time.Second
-	case r != p.reported && now.Sub(p.toldAt) >= p.pause:
-		p.pause *= 2
-	default:
+		p.pauses.Reset()
+	case r == p.reported || now.Before(p.quietUntil):
 		return r, false
 	}
 
-	p.reported, p.told, p.toldAt = r, true, now
+	p.reported, p.told = r, true
+	p.quietUntil = now.Add(p.pauses.Next())
 	return r, true
 }
 
