@@ -28,10 +28,11 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 
 		for name, old := range deployed {
 			at, text := service+"."+name, value(s.Environment[name])
-			if lacks := p.vars.needed(at, old, text); len(lacks) > 0 {
+			lacks := p.vars.needed(at, old, text)
+			if unusable := slices.Concat(p.vars.escapedIn(text), lacks); len(unusable) > 0 {
 				if isSelected {
 					p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
-						service, name, lacks[0])
+						service, name, unusable[0])
 					p.vars.keepAll(referredTo(old))
 				}
 				s.Environment[name] = &old
@@ -117,13 +118,12 @@ func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types
 	return left, nil
 }
 
-// needed returns the missing variables without which the new text of SERVICE.NAME can't replace the deployed one.
+// needed returns the missing variables without which the new text of SERVICE.NAME would lose a stored value.
 func (v *variables) needed(at, deployed, text string) []string {
-	names := v.escapedIn(text)
-	if v.loses(deployed, text) {
-		names = append(names, v.newlyMissing(v.lacks[at])...)
+	if !v.loses(deployed, text) {
+		return nil
 	}
-	return names
+	return v.newlyMissing(v.lacks[at])
 }
 
 // escapedIn returns the missing variables whose references in a text follow a $, and so would not be replaced.

@@ -108,6 +108,22 @@ func (p *conversion) plainTest() func(name, value string) bool {
 		}
 		shows := func(field string) bool { return strings.Contains(field, strings.Trim(api.Str(value), `"`)) }
 		isSecret := slices.ContainsFunc(secrets, shows) || hasPassword(value)
-		return slices.ContainsFunc(fields, shows) || (p.vars.stored().memory[name] != "" && !isSecret)
+		last := p.vars.stored().memory[name]
+		isSecret = isSecret || (value != last && p.isSecretOfLeftOut(name, value))
+		return slices.ContainsFunc(fields, shows) || (last != "" && !isSecret)
 	}
+}
+
+// isSecretOfLeftOut reports whether a service that is not selected uses a variable in a secret one, or as the password of a URL.
+func (p *conversion) isSecretOfLeftOut(variable, text string) bool {
+	for _, s := range p.source.DisabledServices {
+		for name, whole := range s.Environment.ToMapping() {
+			// A short text may match by chance.
+			uses := len(text) >= minReplaced || strings.Contains(p.vars.templates[s.Name+"."+name], variable)
+			if uses && containsAsSecret(whole, text, confidential(name)) {
+				return true
+			}
+		}
+	}
+	return false
 }

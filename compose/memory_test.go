@@ -170,3 +170,58 @@ func TestTheHostIsRememberedWhenItsPasswordBecomesShort(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestASecretOfAServiceThatIsLeftOutIsNotRemembered(t *testing.T) {
+	for _, environment := range []string{`{V_TOKEN: "Bearer ${WORD}"}`, `{V: "postgres://shop:${WORD}@db/shop"}`} {
+		services, c := `a: {image: a, profiles: [jobs], environment: `+environment+`}, b: {image: "b:latest"}`, cluster{}
+		c.apply(t, services, "COMPOSE_PROFILES=jobs", "WORD=test")
+		c.applyAll(t, services, "WORD=a-hidden-token")
+		if text := fmt.Sprint(c[config.Key("p", inventory)]); strings.Contains(text, "hidden") {
+			t.Errorf("%s: the inventory is %s", environment, text)
+		}
+	}
+}
+
+func TestTheHostOfAServiceThatIsLeftOutIsRemembered(t *testing.T) {
+	const services = `a: {image: a, profiles: [jobs], environment: {V: "postgres://shop:${DB_TOKEN}@${HOST}/shop"}}, b: {image: b}`
+	c := cluster{}
+	c.apply(t, services, "COMPOSE_PROFILES=jobs", "DB_TOKEN=a-very-long-password", "HOST=first")
+	c.applyAll(t, services, "DB_TOKEN=a-very-long-password", "HOST=second")
+	c.applyAll(t, services)
+
+	const want = "postgres://shop:a-very-long-password@second/shop"
+	if got := c.apply(t, services, "COMPOSE_PROFILES=jobs"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAKeyInAURLWithAShortPasswordStaysInTheSecret(t *testing.T) {
+	const services = `a: {image: a, environment: {V: "postgres://shop:${DB_PASSWORD}@db/shop?key=${STRIPE}"}}`
+	c := cluster{}
+	c.apply(t, services, "DB_PASSWORD=short", "STRIPE=a-hidden-token")
+	for key, fields := range c {
+		if text := fmt.Sprint(fields); !secret.Is(key) && strings.Contains(text, "hidden") {
+			t.Errorf("%s is %s", key, text)
+		}
+	}
+}
+
+func TestAValueThatOccursInASecretByChanceIsRemembered(t *testing.T) {
+	const services = `a: {image: a, profiles: [jobs], environment: {API_TOKEN: tok-48151, V: "${WORKERS}"}}, b: {image: b}`
+	c := cluster{}
+	c.apply(t, services, "COMPOSE_PROFILES=jobs", "WORKERS=2")
+	c.applyAll(t, services, "WORKERS=4")
+	if got := c.apply(t, services, "COMPOSE_PROFILES=jobs"); got != "4" {
+		t.Errorf("got %q, want 4", got)
+	}
+}
+
+func TestASecretIsGeneratedAlthoughAnotherValueCannotUseIt(t *testing.T) {
+	c := cluster{}
+	c.apply(t, `a: {image: a, environment: {V: x, W: "${DB_PASSWORD}"}}`, "DB_PASSWORD=a-very-long-password")
+
+	p, _ := c.plan(t, `a: {image: a, environment: {V: "$$${NEW_SECRET}", W: "${NEW_SECRET}"}}`, Options{Cluster: c})
+	if got := p.Objects[secret.Key("p", variablesSecret)]; !got.Has(api.Child(secret.Generate, "NEW_SECRET")) {
+		t.Errorf("the secret is %v, want NEW_SECRET to be generated", got)
+	}
+}

@@ -133,11 +133,14 @@ func (p *conversion) storeUsed() {
 
 	for name, value := range p.vars.used {
 		_, done := written[name]
-		contains := func(whole string) bool {
-			return whole == value || strings.Contains(whole, ":"+value+"@") || (confidential(name) && strings.Contains(whole, value))
-		}
+		contains := func(whole string) bool { return whole == value || containsAsSecret(whole, value, confidential(name)) }
 		if value != "" && !done && (slices.Contains(stored.names, name) || slices.ContainsFunc(slices.Collect(maps.Values(written)), contains)) {
 			p.store(name, value)
 		}
 	}
+}
+
+// containsAsSecret reports whether a part is the password of a URL. If either has the name of a secret, any place in the whole counts.
+func containsAsSecret(whole, part string, isNamedSecret bool) bool {
+	return strings.Contains(whole, ":"+part+"@") || (isNamedSecret && strings.Contains(whole, part))
 }
