@@ -39,10 +39,12 @@ const (
 	Orderly = 14
 	// Projects adds revisions of projects, one-off pods, hooks, and the error pages and maintenance of sites.
 	Projects = 15
+	// Guest adds the networks that projects share, and the settings that sites take from a proxy's project.
+	Guest = 16
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Projects }
+func Latest() int { return Guest }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
