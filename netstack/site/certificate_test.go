@@ -8,7 +8,9 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"io"
 	"math/big"
+	"strings"
 	"testing"
 	"time"
 )
@@ -36,4 +38,38 @@ func newCertificate(t *testing.T, host string) (string, *tls.Config) {
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw})
 	pool.AppendCertsFromPEM(certificate)
 	return string(certificate) + string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})), &tls.Config{RootCAs: pool}
+}
+
+// A CDN that redirects all requests to HTTPS accepts any certificate of the site, or it could never pass a challenge on.
+func TestAChallengeArrivesByHTTPSBeforeTheFirstCertificate(t *testing.T) {
+	w := newWorld(t, nil)
+	s := named("a", []string{"shop.example"}, to("/", "web"))
+	s.TLS = TLS{Secret: "shop", Thumbprint: "account"}
+	w.serve(s)
+
+	get := func(trust *tls.Config) string {
+		answer, err := w.client(trust).Get("https://shop.example/.well-known/acme-challenge/token")
+		if err != nil {
+			return err.Error()
+		}
+		defer answer.Body.Close()
+		raw, _ := io.ReadAll(answer.Body)
+		return string(raw)
+	}
+	if got := get(&tls.Config{InsecureSkipVerify: true}); got != "token.account" {
+		t.Errorf("a CDN gets %q, want the answer to the challenge", got)
+	}
+	if got := get(&tls.Config{}); !strings.Contains(got, "failed to verify certificate") {
+		t.Errorf("a browser gets %q, want a certificate that it refuses", got)
+	}
+	if got := w.server.Failures(); len(got) != 1 {
+		t.Errorf("the sites without a certificate are %v, want this one", got)
+	}
+
+	var trust *tls.Config
+	s.TLS.PEM, trust = newCertificate(t, "shop.example")
+	w.serve(s)
+	if got := get(trust); got != "token.account" {
+		t.Errorf("with the first certificate, a browser gets %q", got)
+	}
 }

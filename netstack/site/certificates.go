@@ -1,11 +1,17 @@
 package site
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 )
@@ -15,7 +21,7 @@ type given map[api.Key]givenCertificate
 
 type givenCertificate struct {
 	pem   string
-	valid *tls.Certificate // the last one that could be read
+	valid *tls.Certificate // the last one that could be read, or else a placeholder
 	err   error            // of pem
 }
 
@@ -33,9 +39,32 @@ func (g given) update(sites []Site) given {
 				c.valid = &pair
 			}
 		}
+		if c.valid == nil {
+			c.valid = placeholder()
+		}
 		next[s.Key] = c
 	}
 	return next
+}
+
+// placeholder returns a self-signed certificate for a site that awaits its first. No browser accepts it. But a CDN may, and some send
+// the authority's challenge only to the port for HTTPS. Without a source of randomness, it returns nil.
+func placeholder() *tls.Certificate {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil
+	}
+
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "Starling: this site has no certificate yet"},
+		NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().AddDate(1, 0, 0),
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	}
+	raw, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil
+	}
+	return &tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key}
 }
 
 // nameOf returns the host that a client names, or "".
@@ -58,7 +87,7 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.given[site.Key].valid, nil // without one, the handshake fails
+	return s.given[site.Key].valid, nil
 }
 
 var challengePath = regexp.MustCompile(`^/\.well-known/acme-challenge/([\w-]+)$`)
