@@ -22,6 +22,8 @@ type Build struct {
 	Dockerfile string
 	// Flags are for the build command of docker, podman and buildah.
 	Flags []string
+	// Bases holds the builds of other services whose images this one uses, by the name of their additional context.
+	Bases map[string]Build
 }
 
 func (s *service) build(image string) {
@@ -61,6 +63,7 @@ func (s *service) build(image string) {
 	flag("tag", take(&in.Tags)...)
 	flag("build-arg", take(&in.Args).ToMapping().Values()...)
 	flag("label", types.Mapping(take(&in.Labels)).Values()...)
+	b.Bases = s.takeBases(in)
 	flag("build-context", take(&in.AdditionalContexts).Values()...)
 	flag("add-host", take(&in.ExtraHosts).AsList(":")...)
 	for _, key := range take(&in.SSH) {

@@ -109,7 +109,7 @@ func (p *conversion) workload(s types.ServiceConfig) api.Key {
 
 func (s *service) program() {
 	in := &s.in
-	image := cmp.Or(take(&in.Image), "localhost/"+s.Namespace+"-"+nameOf(in.Name)+":latest")
+	image := s.takeImage()
 	s.build(image)
 	s.set(app+"image", api.Str(image))
 	s.set(app+"defaults", api.Str(pod.DefaultsDocker))
