@@ -1,15 +1,12 @@
 package deploy
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -20,13 +17,11 @@ import (
 
 	"github.com/distribution/reference"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/base/progress"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
@@ -50,28 +45,6 @@ type Session struct {
 	Namespace string
 	// FailOnMissingImage ends a rollout whose image does not exist. Otherwise, it may be loaded or pushed until Timeout.
 	FailOnMissingImage bool
-}
-
-var builders = []string{"docker", "podman", "buildah"}
-
-// builder returns the program that builds images.
-func (s Session) builder(ctx context.Context) (string, error) {
-	if s.Builder != "" && !slices.Contains(builders, s.Builder) {
-		return "", fmt.Errorf("%q is not a builder; use docker, podman or buildah", s.Builder)
-	}
-	var problems []error
-	for _, name := range builders {
-		if _, err := exec.LookPath(name); err != nil || s.Builder != "" && s.Builder != name {
-			continue
-		}
-		_, err := exec.CommandContext(ctx, name, "images", "--quiet").Output()
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-			problems = append(problems, fmt.Errorf("%s does not work: %s", name, bytes.TrimSpace(exit.Stderr)))
-			continue
-		}
-		return name, err
-	}
-	return "", cmp.Or(errors.Join(problems...), fmt.Errorf("this computer can't build images; install %s", cmp.Or(s.Builder, "docker, podman or buildah")))
 }
 
 // architecture returns that of the peer's machine.
@@ -101,25 +74,38 @@ func (s Session) Import(ctx context.Context, id, name string) (string, error) {
 	}
 
 	own := fmt.Sprintf("%s:docker-%.12s", named.Name(), strings.TrimPrefix(id, "sha256:"))
-	ref, _, err := s.send(ctx, own, func(_, archive string) error { return s.save(ctx, compose.Build{Image: name}, id, archive) })
+	docker := builder{Session: s, program: "docker"}
+	ref, _, err := s.send(ctx, own, func(archive string) (*image, error) { return docker.save(ctx, compose.Build{Image: name}, id, archive) })
 	if err != nil {
 		return "", err
 	}
 	return name + strings.TrimPrefix(ref, own), nil
 }
 
-func (s Session) build(ctx context.Context, b compose.Build) (ref string, config *v1.ConfigFile, err error) {
-	return s.send(ctx, b.Image, func(tag, archive string) error { return s.run(ctx, b, tag, archive) })
+func (s Session) build(ctx context.Context, spec compose.Build) (ref string, config *v1.ConfigFile, err error) {
+	architecture, unreachable := s.architecture(ctx)
+	b, err := s.newBuilder(ctx, architecture)
+	if err := cmp.Or(unreachable, err); err != nil {
+		return "", nil, err
+	}
+	return s.send(ctx, spec.Image, func(archive string) (*image, error) { return b.produce(ctx, spec, archive) })
 }
 
-// send pushes the image that produce writes to an archive.
-func (s Session) send(ctx context.Context, name string, produce func(tag, archive string) error) (
-	ref string, config *v1.ConfigFile, err error,
-) {
+// tagOf returns the full name of an image that is to be built.
+func tagOf(name string) (reference.NamedTagged, error) {
 	named, err := reference.ParseDockerRef(name)
 	tag, ok := named.(reference.NamedTagged)
 	if err != nil || !ok {
-		return "", nil, fmt.Errorf("an image can't be built as %q; write NAME:TAG", name)
+		return nil, fmt.Errorf("an image can't be built as %q; write NAME:TAG", name)
+	}
+	return tag, nil
+}
+
+// send pushes the image that produce writes to a file.
+func (s Session) send(ctx context.Context, name string, produce func(archive string) (*image, error)) (string, *v1.ConfigFile, error) {
+	tag, err := tagOf(name)
+	if err != nil {
+		return "", nil, err
 	}
 	parent := os.TempDir()
 	if runtime.GOOS == "linux" {
@@ -130,73 +116,18 @@ func (s Session) send(ctx context.Context, name string, produce func(tag, archiv
 		return "", nil, err
 	}
 	defer os.RemoveAll(dir)
-	archive := filepath.Join(dir, "image.tar")
-	if err := produce(tag.String(), archive); err != nil {
+
+	image, err := produce(filepath.Join(dir, "image.tar"))
+	if err != nil {
 		return "", nil, err
 	}
-	image, err := tarball.ImageFromPath(archive, nil)
-	if err == nil {
-		config, err = image.ConfigFile()
-	}
-	if err != nil {
-		return "", nil, fmt.Errorf("read the image %s: %w", name, err)
-	}
-	digest, err := s.push(ctx, tag, image, config.RootFS.DiffIDs)
+	defer image.file.Close()
+
+	digest, err := s.push(ctx, tag, image)
 	if err != nil {
 		return "", nil, fmt.Errorf("send %s: %w", name, err)
 	}
-	return name + "@" + digest.String(), config, nil
-}
-
-// run builds an image, and saves it as an archive.
-func (s Session) run(ctx context.Context, b compose.Build, tag, archive string) error {
-	architecture, unreachable := s.architecture(ctx)
-	builder, err := s.builder(ctx)
-	if err := cmp.Or(unreachable, err); err != nil {
-		return err
-	}
-	build := append([]string{"build", "--tag=" + tag}, b.Flags...)
-	if builder != "docker" {
-		build = append(build, "--layers", "--format=docker") // the other format drops HEALTHCHECK
-	}
-	if architecture != "" && architecture != runtime.GOARCH {
-		build = append(build, "--platform=linux/"+architecture)
-	}
-	if b.Dockerfile != "" {
-		build = append(build, "--file=-")
-	}
-	s.Say("building %s with %s", b.Image, builder)
-	if err := s.call(ctx, b, s.Log, builder, append(build, "--", b.Context)...); err != nil {
-		return err
-	}
-	if builder != "docker" {
-		return s.call(ctx, b, s.Log, builder, "push", "--quiet", tag, "docker-archive:"+archive)
-	}
-	return s.save(ctx, b, tag, archive)
-}
-
-// save copies the output of `docker save` to an archive. A confined docker, such as Ubuntu's snap, can write to a
-// pipe, but neither to our directory nor to a file that we have opened.
-func (s Session) save(ctx context.Context, b compose.Build, tag, archive string) error {
-	file, err := os.Create(archive)
-	if err != nil {
-		return err
-	}
-	pipe := struct{ io.Writer }{file} // a command would inherit the file itself
-	return errors.Join(s.call(ctx, b, pipe, "docker", "save", tag), file.Close())
-}
-
-// call runs a command of the builder.
-func (s Session) call(ctx context.Context, b compose.Build, out io.Writer, builder string, args ...string) error {
-	defer progress.Hold(ctx)() // the builder shows its own
-
-	cmd := exec.CommandContext(ctx, builder, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), out, s.Log
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("`%s %s` failed for %s, so nothing was deployed: %w", builder, args[0], b.Image, err)
-	}
-	return nil
+	return name + "@" + digest.String(), image.config, nil
 }
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)

@@ -17,8 +17,8 @@ func TestDockerSavesToAPipe(t *testing.T) {
 	}
 	t.Setenv("PATH", dir)
 
-	archive := filepath.Join(dir, "image.tar")
-	if err := (Session{Log: t.Output()}).save(t.Context(), compose.Build{Image: "shop:1"}, "shop:1", archive); err != nil {
+	archive, docker := filepath.Join(dir, "image.tar"), builder{Session: Session{Log: t.Output()}, program: "docker"}
+	if err := docker.write(t.Context(), compose.Build{Image: "shop:1"}, archive, "save", "shop:1"); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(archive); string(got) != "layers" {

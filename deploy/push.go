@@ -25,24 +25,18 @@ import (
 
 // push sends the parts of an image that the peer lacks, and returns its digest. Layers are compressed for the
 // transfer only. So their digests are known beforehand, and a layer that the peer has is never read.
-func (s Session) push(ctx context.Context, tag reference.NamedTagged, image v1.Image, layers []v1.Hash) (digest v1.Hash, err error) {
+func (s Session) push(ctx context.Context, tag reference.NamedTagged, image *image) (digest v1.Hash, err error) {
+	layers, config := image.config.RootFS.DiffIDs, image.rawConfig
 	r := repository{Session: s, url: "http://peer/v2/" + tag.Name()}
 	manifest := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Layers: make([]v1.Descriptor, len(layers))}
 	s.Say("sending %s", reference.FamiliarString(tag))
 	for i, id := range layers {
-		layer, err := image.LayerByDiffID(id)
-		if err != nil {
-			return digest, err
-		}
-		if manifest.Layers[i], err = r.blob(ctx, types.OCIUncompressedLayer, id, layer.Uncompressed); err != nil {
+		open := func() (io.ReadCloser, error) { return uncompressed(image.layers[i]) }
+		if manifest.Layers[i], err = r.blob(ctx, types.OCIUncompressedLayer, id, open); err != nil {
 			return digest, err
 		}
 	}
 	s.Say("sent %d of %d layers", r.sent, len(layers))
-	config, err := image.RawConfigFile()
-	if err != nil {
-		return digest, err
-	}
 	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(config)), nil }
 	if manifest.Config, err = r.blob(ctx, types.OCIConfigJSON, hash(config), open); err != nil {
 		return digest, err

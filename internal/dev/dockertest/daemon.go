@@ -90,6 +90,9 @@ func start(t testing.TB, program, network string) Daemon {
 	return d
 }
 
+// Host returns the value of DOCKER_HOST that leads to the daemon.
+func (d Daemon) Host() string { return "unix://" + d.socket }
+
 // Command returns a command that runs in the daemon's network, and whose docker calls the daemon.
 func (d Daemon) Command(args ...string) *exec.Cmd {
 	return d.command("nsenter", append([]string{"--net", "--target", strconv.Itoa(d.pid)}, args...)...)
@@ -97,7 +100,7 @@ func (d Daemon) Command(args ...string) *exec.Cmd {
 
 func (d Daemon) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + filepath.Dir(d.socket), "DOCKER_HOST=unix://" + d.socket}
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + filepath.Dir(d.socket), "DOCKER_HOST=" + d.Host()}
 	return cmd
 }
 
