@@ -13,6 +13,10 @@ type Container struct {
 	ID, Name string
 	// Image is the ID of the image that it was created from. The image's tag may have moved since.
 	Image string
+	// ImageManifestDescriptor names the image's part for the container's platform. Docker reports it since version 28, with
+	// containerd's image store.
+	ImageManifestDescriptor descriptor
+
 	State struct {
 		Running   bool
 		StartedAt string
@@ -29,13 +33,16 @@ type Container struct {
 			Name              string
 			MaximumRetryCount int
 		}
-		PortBindings map[string][]struct{ HostPort string }
+		PortBindings map[string][]Binding // by the container's port, as in 80/tcp
 	}
 	NetworkSettings struct {
 		Networks map[string]struct{ IPAddress, Gateway string }
 	}
 	Mounts []Mount
 }
+
+// Binding is a port of the machine that leads to a container. An empty address means all, and an empty port one of Docker's choice.
+type Binding struct{ HostIP, HostPort string }
 
 // The types of the mounts that keep data.
 const (

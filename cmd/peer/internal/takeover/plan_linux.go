@@ -44,6 +44,10 @@ func (t *Takeover) Plan(ctx context.Context, project *compose.Project, edits []*
 		return nil, err
 	}
 
+	for i, c := range t.own {
+		t.own[i].Image = docker.ImageOf(ctx, c)
+	}
+
 	p := match(project, edits, t.own, known, t.Without)
 	p.checkOthers(t.others)
 	p.checkNetworks(t.others)
