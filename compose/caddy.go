@@ -8,19 +8,21 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/types"
-
+	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/base/lazy"
 )
 
 var (
-	caddySite     = lazy.Regexp(`^caddy(_\d+)?$`)
-	caddyUpstream = lazy.Regexp(`^\{\{\s*upstreams\s*(?:http\s+)?(\d*)\s*\}\}$`)
+	headerDirective = lazy.Regexp(`^header(_\d+)?$`)
+	headerName      = lazy.Regexp(`^[\w-]+$`)
+	// dispensableInCaddy matches the settings that refuse nobody: the source of a certificate, and the plugin that starts idle containers.
+	dispensableInCaddy = lazy.Regexp(`^(tls\.(dns|resolvers|propagation_\w+)|sablier)(\.|$)`)
+	caddyUpstream      = lazy.Regexp(`^(?:\*\s+)?\{\{\s*upstreams\s*(?:http\s+)?(\d*)\s*\}\}$`)
 	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
 	harmlessInCaddy = lazy.Regexp(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
-		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
-		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
+		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|sablier|try_files|uri)(_\d+)?(\.|$)|` +
+		`@|tls($|\.(dns|issuer|on_demand|propagation_\w+|protocols|resolvers))|$)`)
 	// unconditional matches the arguments of Caddy's redir if they have no matcher.
 	unconditional = lazy.Regexp(`^(\*\s|https?://)`)
 	// byAddress matches a matcher of Caddy that tells visitors apart. Any directive may turn them away with it.
@@ -30,10 +32,11 @@ var (
 // caddy converts a block of caddy-docker-proxy, and returns the labels that it used.
 func (s *service) caddy(site string, labels map[string]string) []string {
 	m := caddyUpstream().FindStringSubmatch(labels[site+".reverse_proxy"])
-	options, used := caddyOptions(s.in.Name, site, labels)
+	options, used := s.caddyOptions(s.in.Name, site)
+	to := proxy.Container{Service: s.source.AllServices()[s.in.Name], Project: s.source}
 	for _, address := range proxy.List(labels[site]) {
 		s.labelHost(proxy.CaddyHost(address))
-		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, s.source.AllServices()[s.in.Name]))
+		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, to))
 	}
 	if options.problem != "" {
 		s.omit("labels."+site, "no site serves these hosts: %s", options.problem)
@@ -47,28 +50,38 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		s.note("the files lack the settings of Caddy, %s", assumedPublic)
 	}
 
+	for _, setting := range options.skipped {
+		s.omit("labels."+site, "it is served without %s, which has no counterpart in a site", setting)
+	}
+
+	written := proxy.Settings(labelsOf(to.Service))
+	isResolved := written[site] != labels[site] || !maps.Equal(written.Below(site), proxy.Settings(labels).Below(site))
 	port, _ := strconv.Atoi(cmp.Or(m[1], "80"))
 	for _, address := range proxy.List(labels[site]) {
 		name, plain := strings.CutPrefix(strings.TrimPrefix(address, "https://"), "http://")
 		s.route(name, options, port, !plain)
 		s.closeLostBlocks(site, name)
+		if options.optional || isResolved || strings.HasPrefix(m[0], "*") {
+			s.optional = append(s.optional, optionalRoute{s.in.Name, strings.ToLower(name), site})
+		}
 	}
 	return used
 }
 
 // caddyBlocks returns the names of the blocks in a service's labels.
 func caddyBlocks(labels map[string]string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(labels)), func(key string) bool { return !caddySite().MatchString(key) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(labels)), func(key string) bool { return !proxy.CaddyBlock().MatchString(key) })
 }
 
-// isConvertible reports whether a site has a counterpart for all of a block's directives.
-func isConvertible(service, block string, labels map[string]string) bool {
-	options, _ := caddyOptions(service, block, labels)
-	return options.problem == "" && caddyUpstream().MatchString(labels[block+".reverse_proxy"])
+// servesBlock reports whether a block is of a selected service, and a site has a counterpart for all of its directives.
+func (p *conversion) servesBlock(service, block string) bool {
+	_, selected := p.source.Services[service]
+	options, _ := p.caddyOptions(service, block)
+	return selected && options.problem == "" && caddyUpstream().MatchString(p.proxies.routers[service].labels[block+".reverse_proxy"])
 }
 
 // closedInCaddy returns why no site may serve an address for a service, or "".
-func (all *proxies) closedInCaddy(address string, to types.ServiceConfig) string {
+func (all *proxies) closedInCaddy(address string, to proxy.Container) string {
 	restriction := all.globalCaddyOption()
 	var hidden []string
 	for _, c := range all.caddies { // a controller has the settings, and its servers the ports
@@ -88,7 +101,7 @@ func (all *proxies) globalCaddyOption() string {
 		labels := all.routers[name].labels
 		for _, key := range slices.Sorted(maps.Keys(labels)) {
 			block, setting, _ := strings.Cut(key, ".")
-			if labels[block] == "" && caddySite().MatchString(block) && proxy.CaddyListening().MatchString(setting) {
+			if labels[block] == "" && proxy.CaddyBlock().MatchString(block) && proxy.CaddyListening().MatchString(setting) {
 				return fmt.Sprintf("the label %s of service %s may restrict them; write a Site", key, name)
 			}
 		}
@@ -97,9 +110,11 @@ func (all *proxies) globalCaddyOption() string {
 }
 
 // caddyOptions converts the directives of a service's block. It also returns the block's labels.
-func caddyOptions(service, site string, labels map[string]string) (*routeOptions, []string) {
-	upstream := site + ".reverse_proxy"
+func (p *conversion) caddyOptions(service, site string) (*routeOptions, []string) {
+	labels, upstream := p.proxies.routers[service].labels, site+".reverse_proxy"
 	used, options := []string{site, upstream}, newRouteOptions("")
+	options.problem = p.proxies.routers[service].access[site].Closed
+	options.caddyLogin(p, labels.Below(site))
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		if setting, ok := strings.CutPrefix(key, site+"."); ok && key != upstream {
 			used = append(used, key)
@@ -110,6 +125,49 @@ func caddyOptions(service, site string, labels map[string]string) (*routeOptions
 	asksForPassword := hasSetting(labels, site+".basic_auth") || hasSetting(labels, site+".basicauth")
 	options.check(!asksForPassword || len(options.users) > 0, "basic_auth has no users")
 	return options, used
+}
+
+// caddyLogin converts the directive forward_auth of a block, if it has one.
+func (o *routeOptions) caddyLogin(p *conversion, block proxy.Settings) {
+	if !block.Enabled("forward_auth") && block["forward_auth"] == "" {
+		return
+	}
+
+	address, uri := "http://"+strings.TrimPrefix(block["forward_auth"], "http://"), proxy.Unquote(block["forward_auth.uri"])
+	isPlain := strings.Count(address, "/") == len("//") && strings.HasPrefix(uri, "/") && !strings.ContainsAny(address+uri, "{ ")
+	o.check(isPlain, "a site has no counterpart for this forward_auth; it needs one address, and a uri without placeholders")
+	o.check(isPlain && o.forwardAuth(p, address+uri), "forward_auth asks %s, which is not one service of the project; "+
+		"if another project has it, add that to %s", block["forward_auth"], proxyVariable)
+	o.optional = true
+}
+
+// caddySetting converts one directive of a site of Caddy, and reports whether it has a counterpart.
+func (o *routeOptions) caddySetting(site, setting, value string) bool {
+	directive, name, _ := strings.Cut(setting, ".")
+	switch {
+	case setting == "encode":
+		o.set("compress", "true")
+	case setting == "request_body.max_size":
+		return o.maxBody(value)
+	case (directive == "basic_auth" || directive == "basicauth") && name == "":
+		return value == "" || value == "*" || value == "/*"
+	case directive == "basic_auth" || directive == "basicauth":
+		o.addUser(site, name, value)
+	case setting == "forward_auth", setting == "forward_auth.uri": // see caddyLogin
+	case setting == "forward_auth.copy_headers":
+		o.set("auth.copyHeaders", api.List(strings.Fields(value)...))
+		return value != "" && !strings.Contains(value, ">") // which renames a header
+	case headerDirective().MatchString(directive) && headerName().MatchString(name) && !strings.Contains(value, "{"):
+		o.optional = o.optional || directive != "header"
+		removed, remove := strings.CutPrefix(name, "-")
+		o.set(api.Child("headers.response", removed), api.Str(strings.TrimSpace(strings.ReplaceAll(proxy.Unquote(value), "\n", " "))))
+		return remove == (value == "")
+	case dispensableInCaddy().MatchString(setting):
+		o.optional, o.skipped = true, append(o.skipped, directive)
+	default:
+		return false
+	}
+	return true
 }
 
 // mayGuardInCaddy reports whether a setting of the block for some addresses could refuse visitors.
@@ -123,20 +181,18 @@ func mayGuardInCaddy(addresses, setting, value string) bool {
 
 // refuseGuardElsewhere refuses a site of Caddy if another block may guard some of its requests, and this one lacks that guard.
 func refuseGuardElsewhere(s *service, block string, own map[string]string) {
-	services := s.source.AllServices()
-	for _, name := range slices.Sorted(maps.Keys(services)) {
-		labels := labelsOf(services[name])
+	for _, name := range slices.Sorted(maps.Keys(s.proxies.routers)) {
+		labels := s.proxies.routers[name].labels
 		for _, key := range slices.Sorted(maps.Keys(labels)) {
 			other, setting, _ := strings.Cut(key, ".")
-			if !caddySite().MatchString(other) || setting == "" || !mayGuardInCaddy(labels[other], setting, labels[key]) {
+			if !proxy.CaddyBlock().MatchString(other) || setting == "" || !mayGuardInCaddy(labels[other], setting, labels[key]) {
 				continue
 			}
 			if value, has := own[block+"."+setting]; has && value == labels[key] && own[block] == labels[other] { // twins
 				continue
 			}
 
-			_, active := s.source.Services[name]
-			if takesRequests(own[block], labels[other], active && isConvertible(name, other, labels)) {
+			if takesRequests(own[block], labels[other], s.servesBlock(name, other)) {
 				s.refuse("labels."+block, "the label %s of service %s also applies to %s, and would be lost; move it to this block",
 					key, name, own[block])
 				return

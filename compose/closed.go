@@ -84,10 +84,10 @@ func (r *routers) closeLostPaths(at place, heir *routers, router string) bool {
 
 // closeLostBlocks does the same for the site of a block of Caddy, and the other blocks for its host that are left out.
 func (s *service) closeLostBlocks(block, host string) {
-	for _, name := range s.source.ServiceNames() {
+	for _, name := range s.proxies.withRoutes(s.source) {
 		labels := s.proxies.routers[name].labels
 		for _, other := range caddyBlocks(labels) {
-			if isConvertible(name, other, labels) {
+			if s.servesBlock(name, other) {
 				continue
 			}
 

@@ -29,7 +29,7 @@ var (
 // mayGuard reports whether a list of middlewares could refuse visitors. undefined says whether one that the project doesn't
 // define could.
 func mayGuard(project map[string]string, list string, undefined bool) bool {
-	return slices.ContainsFunc(proxy.List(list), func(name string) bool {
+	return slices.ContainsFunc(unchained(project, list, 0), func(name string) bool {
 		defined := false
 		for key := range project {
 			setting, ok := strings.CutPrefix(key, middlewares+localName(name)+".")
@@ -42,14 +42,29 @@ func mayGuard(project map[string]string, list string, undefined bool) bool {
 	})
 }
 
+// unchained returns the middlewares in a list, with its members in the place of each chain. A chain stays if some member is not defined.
+func unchained(project proxy.Settings, list string, depth int) (names []string) {
+	isUndefined := func(name string) bool { return !project.Enabled(middlewares + localName(name)) }
+	for _, name := range proxy.List(list) {
+		settings := project.Below(middlewares + localName(name)).LowerCase()
+		members := settings["chain.middlewares"]
+		if members == "" || len(settings) > 1 || depth == maxChain || slices.ContainsFunc(proxy.List(members), isUndefined) {
+			names = append(names, name)
+		} else {
+			names = append(names, unchained(project, members, depth+1)...)
+		}
+	}
+	return unique(names)
+}
+
 // refuseLostGuards refuses a project if a router was left out with its guard, and a converted one gets those requests instead.
 // In doubt, a router may lead to any service, since Traefik has many ways to name one.
 func refuseLostGuards(p *conversion) {
 	for _, owner := range slices.Sorted(maps.Keys(p.proxies.routers)) {
 		r := p.proxies.routers[owner]
-		_, selected := p.source.Services[owner]
+		_, leftOut := p.source.DisabledServices[owner]
 		for _, router := range r.names() {
-			if selected || !r.leavesWith(p, owner, router, p.proxies.middlewares) {
+			if !leftOut || !r.leavesWith(p, owner, router, p.proxies.middlewares) {
 				r.refuseIfLost(place{p, "services." + owner + ".labels"}, router)
 			}
 		}
@@ -115,7 +130,7 @@ func (r *routers) diverts(router string, project proxy.Settings) bool {
 		return true // such as to a login
 	}
 
-	return slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
+	return slices.ContainsFunc(unchained(project, r.labels[router+".middlewares"], 0), func(name string) bool {
 		return slices.ContainsFunc(project.Names(middlewares+localName(name)), diverting().MatchString)
 	})
 }

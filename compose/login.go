@@ -17,32 +17,67 @@ import (
 type login struct {
 	service string
 	port    int
+	// shared is the namespace of a service in a shared project, or "".
+	shared string
 }
 
-// forwardAuth converts the address of forward authentication, and reports whether it leads to one service of the project.
+// forwardAuth converts the address of forward authentication, and reports whether it leads to one service of the projects.
 func (o *routeOptions) forwardAuth(p *conversion, address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" {
 		return false
 	}
-	name := serviceNamed(p.source, u.Hostname())
 	port, err := strconv.Atoi(cmp.Or(u.Port(), "80"))
-	if err != nil || name == "" {
+	if err != nil {
 		return false
 	}
 
-	o.login, o.optional = login{name, port}, o.optional || name != u.Hostname()
-	o.set("auth.forward", api.Str(fmt.Sprintf("%s:%d%s", nameOf(name), port, u.RequestURI())))
+	var found []login
+	for _, name := range servicesNamed(p.source, u.Hostname()) {
+		if len(p.proxies.shared) == 0 || p.proxies.reach(p.source, name) { // else it is a namesake of the proxy's own login
+			found = append(found, login{name, port, ""})
+		}
+	}
+	for _, project := range p.proxies.shared {
+		for _, name := range servicesNamed(project, u.Hostname()) {
+			if p.proxies.reach(project, name) {
+				found = append(found, login{name, port, Namespace(project.Name)})
+			}
+		}
+	}
+	if len(found) != 1 {
+		return false
+	}
+
+	o.login = found[0]
+	o.optional = o.optional || o.login.service != u.Hostname()
+	o.set("auth.forward", api.Str(o.login.address()+u.RequestURI()))
 	return true
 }
 
-// serviceNamed returns the service that has a name in Docker's networks, or "" if none or several have it.
-func serviceNamed(project *types.Project, host string) string {
+// address returns the service and its port as a site names them.
+func (l login) address() string {
+	return fmt.Sprintf("%s:%d", strings.TrimSuffix(nameOf(l.service)+"."+l.shared, "."), l.port)
+}
+
+// prepare lets sites reach the service. One of a shared project stays as its own files say.
+func (l login) prepare(p *conversion) {
+	if l.shared != "" {
+		p.note("sites ask %s about their visitors, which takes the role privileged; that service needs the port in `expose` or in a route",
+			l.address())
+		return
+	}
+	l.admitSites(p)
+	p.logins = append(p.logins, l)
+}
+
+// servicesNamed returns the selected services that have a name in Docker's networks.
+func servicesNamed(project *types.Project, host string) []string {
 	if _, ok := project.Services[host]; ok {
-		return host
+		return []string{host}
 	}
 
-	found := slices.DeleteFunc(project.ServiceNames(), func(name string) bool {
+	return slices.DeleteFunc(project.ServiceNames(), func(name string) bool {
 		s := project.Services[name]
 		names := []string{name, s.Hostname, cmp.Or(s.ContainerName, project.Name+"-"+name+"-1")}
 		for _, n := range s.Networks {
@@ -50,10 +85,6 @@ func serviceNamed(project *types.Project, host string) string {
 		}
 		return !slices.ContainsFunc(names, func(own string) bool { return own != "" && strings.EqualFold(own, host) })
 	})
-	if len(found) != 1 {
-		return ""
-	}
-	return found[0]
 }
 
 // admitSites lets the sites of all machines reach the port, if networks keep services apart.

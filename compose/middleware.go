@@ -23,7 +23,6 @@ import (
 const middlewares = "traefik.http.middlewares."
 
 var (
-	headerName = lazy.Regexp(`^[\w-]+$`)
 	// dispensable matches the settings of middleware that neither refuse a request nor change its path.
 	dispensable = lazy.Regexp(`(?i)^(compress|contenttype|errors|retry)\b|` +
 		`^headers\.(accesscontrol|addvaryheader|contentsecuritypolicy|custombrowserxss|featurepolicy|hostsproxyheaders|isdevelopment|ssl)`)
@@ -131,7 +130,8 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 		settings := labels.Below(middlewares + name).LowerCase()
 		o.rateLimit(name, settings.Below("ratelimit"))
 		o.redirectRegex(name, settings.Below("redirectregex"))
-		o.check(defined, "the project does not define the middleware %s, or does so in two ways", name)
+		o.check(defined, "the project does not define the middleware %s, or does so in two ways; if another one does, add it to %s",
+			name, proxyVariable)
 		o.check(!lacksGuard(settings), "the middleware %s has no users or address", name)
 	}
 }
@@ -273,28 +273,6 @@ func (o *routeOptions) traefikHeader(setting, value string) bool {
 	return ok || group == "forcestsheader"
 }
 
-// caddySetting converts one directive of a site of Caddy, and reports whether it has a counterpart.
-func (o *routeOptions) caddySetting(site, setting, value string) bool {
-	directive, name, _ := strings.Cut(setting, ".")
-	switch {
-	case setting == "encode":
-		o.set("compress", "true")
-	case setting == "request_body.max_size":
-		return o.maxBody(value)
-	case (directive == "basic_auth" || directive == "basicauth") && name == "":
-		return value == "" || value == "*" || value == "/*"
-	case directive == "basic_auth" || directive == "basicauth":
-		o.addUser(site, name, value)
-	case directive == "header" && headerName().MatchString(name) && !strings.Contains(value, "{"):
-		removed, remove := strings.CutPrefix(name, "-")
-		o.set(api.Child("headers.response", removed), api.Str(strings.Trim(value, `"`)))
-		return remove == (value == "")
-	default:
-		return false
-	}
-	return true
-}
-
 // guards reports whether the options refuse some visitors.
 func (o *routeOptions) guards() bool {
 	return len(o.users) > 0 || o.fields.Has("allow") || o.fields.Has("auth.forward")
@@ -314,8 +292,7 @@ func (o *routeOptions) write(p *conversion, site api.Fields, at string) {
 		}
 	}
 	if o.login.service != "" {
-		o.login.admitSites(p)
-		p.logins = append(p.logins, o.login)
+		o.login.prepare(p)
 	}
 	if o.stsSeconds != "" && o.stsSeconds != "0" {
 		site[at+".headers.response.Strict-Transport-Security"] = api.Str("max-age=" + o.stsSeconds + o.stsOptions)

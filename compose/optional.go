@@ -12,15 +12,27 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/site"
 )
 
-// optionalRoute is a route of Traefik that earlier releases left out. Its file runs with them, so the route must not fail an apply,
+// optionalRoute is a route of a proxy that earlier releases left out. Its file runs with them, so the route must not fail an apply,
 // nor replace a Site that a person has written in its place. It is left out instead.
-type optionalRoute struct{ service, router, host string }
+type optionalRoute struct {
+	service, host string
+	router        string // or a block of Caddy
+}
+
+// label returns the label with the route's hosts.
+func (r optionalRoute) label() string {
+	if proxy.CaddyBlock().MatchString(r.router) {
+		return r.router
+	}
+	return r.router + ".rule"
+}
 
 // simpleRule matches the rules, without spaces, that all releases convert.
 var simpleRule = lazy.Regexp("^(Host\\([^)]+\\)((\\|\\|Host\\([^)]+\\))*|&&PathPrefix\\(`[^`]+`\\))|HostSNI\\(`[^`]+`\\))$")
@@ -28,8 +40,10 @@ var simpleRule = lazy.Regexp("^(Host\\([^)]+\\)((\\|\\|Host\\([^)]+\\))*|&&PathP
 // noteIfOptional records the router's route for a host, if its middlewares, its rule or its network make it optional.
 func (r traefikRouter) noteIfOptional(host string, byMiddleware bool) {
 	s := r.service
-	if byMiddleware || s.hasHostNetwork() || !simpleRule().MatchString(strings.ReplaceAll(r.labels[r.name+".rule"], " ", "")) {
-		s.optional = append(s.optional, optionalRoute{s.in.Name, r.name, host})
+	written := proxy.Fold(labelsOf(s.source.AllServices()[s.in.Name]))[r.name+".rule"] // a default rule is not among them
+	mayBeShared := len(s.proxies.shared) > 0 && r.labels[r.name+".middlewares"] != ""
+	if byMiddleware || mayBeShared || s.hasHostNetwork() || !simpleRule().MatchString(strings.ReplaceAll(written, " ", "")) {
+		s.optional = append(s.optional, optionalRoute{s.in.Name, host, r.name})
 	}
 }
 
@@ -138,7 +152,7 @@ func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []s
 		if f := p.fallback[key]; f != nil {
 			p.Objects[key] = f
 		}
-		p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels.%s.rule: %s, and apply again", route.service, route.router, reason))
+		p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels.%s: %s, and apply again", route.service, route.label(), reason))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -9,70 +10,139 @@ import (
 	"starling.dev/starling/compose/internal/proxy"
 )
 
-// proxies holds a project's reverse proxies, and their view of its services. Those that are left out count, too.
+// proxies holds the reverse proxies of a project and of the shared ones, and their view of all these services. Those that are left out
+// count, too.
 type proxies struct {
-	traefiks []*proxy.Traefik // never empty
-	caddies  []*proxy.Caddy
-	routers  map[string]*routers // by service
+	traefiks   []*proxy.Traefik // never empty
+	caddies    []*proxy.Caddy
+	containers []proxy.Container   // of both
+	routers    map[string]*routers // by service; that of a shared project is PROJECT/SERVICE
+	// shared lists the projects of proxyVariable. Their routers are never converted, but may guard a host.
+	shared []*types.Project
 	// middlewares holds the labels that define Traefik's middlewares.
 	middlewares proxy.Settings
+	// email is the address that the proxy has for ACME. It counts only with proxyVariable, since earlier releases ordered nothing for it.
+	email string
 }
 
 // readProxies needs the project as Docker would run it: with its profiles, and with the services of [Options.Without].
 func readProxies(p *conversion) *proxies {
 	all := &proxies{routers: map[string]*routers{}, middlewares: proxy.Settings{}}
-	for _, c := range findContainers(p, proxy.Container.IsCaddy) {
-		all.caddies = append(all.caddies, proxy.ReadCaddy(c))
+	for _, c := range findContainers(p.withShared(), proxy.Container.IsCaddy) {
+		all.caddies, all.containers = append(all.caddies, proxy.ReadCaddy(c)), append(all.containers, c)
 	}
-	for _, c := range findContainers(p, proxy.Container.IsTraefik) {
-		all.traefiks = append(all.traefiks, proxy.ReadTraefik(c))
+	for _, c := range findContainers(p.withShared(), proxy.Container.IsTraefik) {
+		all.traefiks, all.containers = append(all.traefiks, proxy.ReadTraefik(c)), append(all.containers, c)
 	}
 	if len(all.traefiks) == 0 {
 		all.traefiks = []*proxy.Traefik{{}}
 	}
 
-	for name, s := range p.source.AllServices() {
-		all.routers[name] = readRouters(s, p.source.Name, all.traefiks)
-	}
-	all.closeNamesakes(p.source.ServiceNames())
+	var running, disabled []string
+	for _, project := range p.withShared() {
+		prefix := ""
+		if project != p {
+			prefix, all.shared = project.source.Name+"/", append(all.shared, project.source)
+		}
 
-	running := all.labelsInEffect(p.source.Services)
-	for _, t := range all.traefiks {
-		running = append(running, t.Files)
+		for _, name := range slices.Sorted(maps.Keys(project.source.AllServices())) {
+			key := prefix + name
+			s, isSelected := project.source.Services[name]
+			if isSelected {
+				running = append(running, key)
+			} else {
+				s, disabled = project.source.DisabledServices[name], append(disabled, key)
+			}
+			all.routers[key] = readRouters(proxy.Container{Service: s, Project: project.source}, all.traefiks)
+		}
 	}
-	definitions := middlewaresIn(all.labelsInEffect(p.source.DisabledServices))
-	maps.Copy(definitions, middlewaresIn(running))
+
+	all.closeNamesakes(running)
+	all.defineMiddlewares(running, disabled)
+
+	labels := map[string]proxy.Settings{}
+	for name, r := range all.routers {
+		labels[name] = r.labels
+	}
+	ofCaddy := proxy.ResolveCaddy(all.caddies, labels)
+	if value(p.proxyProject) != "" {
+		all.email = all.findEmail(p.shared, ofCaddy)
+	}
+	return all
+}
+
+// defineMiddlewares collects the middlewares of services and files. Those of running services take precedence.
+func (all *proxies) defineMiddlewares(running, disabled []string) {
+	sources := all.labelsInEffect(running)
+	for _, t := range all.traefiks {
+		sources = append(sources, t.Files)
+	}
+
+	definitions := middlewaresIn(all.labelsInEffect(disabled))
+	maps.Copy(definitions, middlewaresIn(sources))
 	for name, settings := range definitions {
 		for setting, value := range settings {
 			all.middlewares[middlewares+name+"."+setting] = value
 		}
 	}
-	return all
 }
 
-// findContainers returns the selected services that match, or else the matching ones of other profiles.
-func findContainers(p *conversion, matches func(proxy.Container) bool) (found []proxy.Container) {
-	for _, services := range []types.Services{p.source.Services, p.source.DisabledServices} {
-		for _, name := range slices.Sorted(maps.Keys(services)) {
-			c := proxy.Container{Service: services[name], Project: p.source, Computer: p.computer, BoundTo: boundTo(p.source, services[name])}
-			if !matches(c) {
-				continue
-			}
-			if _, selected := p.source.Services[name]; !selected {
-				c.Service.Environment, c.Unreadable = p.environmentOf(c.Service)
-			}
-			found = append(found, c)
+// findEmail returns the ACME_EMAIL of a shared project, or else the address that a proxy has at Let's Encrypt, or "".
+func (all *proxies) findEmail(shared []*conversion, ofCaddy string) string {
+	found := []string{ofCaddy}
+	for _, project := range shared {
+		if email, isSet := project.source.Environment[emailVariable]; isSet {
+			return email
 		}
-		if len(found) > 0 {
-			break
+	}
+	for _, t := range all.traefiks {
+		found = append(found, t.Email())
+	}
+	return cmp.Or(found...)
+}
+
+// reach reports whether some proxy can connect to a service of a project.
+func (all *proxies) reach(project *types.Project, service string) bool {
+	to := proxy.Container{Service: project.Services[service], Project: project}
+	return slices.ContainsFunc(all.containers, func(c proxy.Container) bool { return c.Reaches(to) })
+}
+
+// withRoutes returns the names of the selected services, and of those of the shared projects.
+func (all *proxies) withRoutes(own *types.Project) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(all.routers)), func(name string) bool {
+		_, leftOut := own.DisabledServices[name]
+		return leftOut
+	})
+}
+
+// findContainers returns the selected services that match, or for a project without any, the matching ones of other profiles.
+func findContainers(projects []*conversion, matches func(proxy.Container) bool) (found []proxy.Container) {
+	for _, p := range projects {
+		list := containersAmong(p, p.source.Services, matches)
+		if len(list) == 0 {
+			list = containersAmong(p, p.source.DisabledServices, matches)
+			for i, c := range list {
+				list[i].Service.Environment, list[i].Unreadable = p.environmentOf(c.Service)
+			}
+		}
+		found = append(found, list...)
+	}
+	return found
+}
+
+func containersAmong(p *conversion, services types.Services, matches func(proxy.Container) bool) (found []proxy.Container) {
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		c := proxy.Container{Service: services[name], Project: p.source, Computer: p.computer, BoundTo: boundTo(p.source, services[name])}
+		if matches(c) {
+			found = append(found, c)
 		}
 	}
 	return found
 }
 
 // labelsInEffect returns the labels of each service that a Traefik reads.
-func (all *proxies) labelsInEffect(services types.Services) (list []proxy.Settings) {
-	for name := range services {
+func (all *proxies) labelsInEffect(services []string) (list []proxy.Settings) {
+	for _, name := range services {
 		if r := all.routers[name]; !r.ignored {
 			list = append(list, r.labels)
 		}

@@ -33,9 +33,14 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 // the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
 // service that has joined the pod of another, or has changed between job and deployment, and a site whose labels are left out.
 // Images that were not built stay as deployed, and volumes keep their settings.
+// It fails if sites depend on a PROXY_PROJECT that is not set.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
+	if err != nil {
+		return nil, err
+	}
+	shared, err := p.trackProxy(ctx, c, old.GetFields())
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +87,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
 	p.memory.addTo(p.Objects[own])
+	if shared != "" {
+		p.Objects[own][inventoryProxy] = api.Str(shared)
+	}
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c)); err != nil {
 		return nil, err
 	}
@@ -129,7 +137,7 @@ func (p *Project) keepVolumes(ctx context.Context, c Cluster) error {
 // Applied returns the existing objects that came from any version of the files, except those that hold data and those
 // of the services that are left out.
 func (p *Project) Applied(ctx context.Context, c Cluster) ([]api.Key, error) {
-	empty := Project{Namespace: p.Namespace, Objects: map[api.Key]api.Fields{}}
+	empty := Project{Namespace: p.Namespace, Objects: map[api.Key]api.Fields{}, proxyProject: new("")}
 	keys, err := empty.Track(ctx, c, true)
 	if rest := slices.DeleteFunc(slices.Clone(keys), func(k api.Key) bool { return slices.Contains(p.spared, k) }); len(rest) < len(keys) {
 		return rest, err // the inventory stays with them

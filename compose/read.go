@@ -75,6 +75,8 @@ type Project struct {
 	unread map[string]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
 	superseded map[api.Key]api.Key
+	// proxyProject is the value of proxyVariable, or nil if it is not set.
+	proxyProject *string
 	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
 	restrictions []string
 }
@@ -130,6 +132,9 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 	p.vars.ask = o.Ask
 	err := p.load(ctx, o)
 	if err == nil {
+		err = p.loadShared(ctx, o)
+	}
+	if err == nil {
 		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, o.Cluster)); err != nil {
 			return nil, err // it is no fault of the files
 		}
@@ -164,6 +169,7 @@ type conversion struct {
 	published map[int]string     // services by port
 	awaiting  map[awaiting]bool
 	guests    map[string]api.Fields // by service; see hostOf
+	shared    []*conversion         // the loaded projects of proxyVariable
 	proxies   *proxies
 	prefixes  []prefixRoute
 	logins    []login

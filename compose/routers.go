@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/types"
-
 	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/base/lazy"
 )
@@ -29,6 +27,7 @@ type routers struct {
 	ignored  bool                    // no Traefik reads the labels
 	access   map[string]proxy.Access // by router
 	foreign  []string                // the routers that don't lead straight to this service
+	ruleless map[string]string       // why a router has no rule, not even a default one
 
 	converted []string    // the routers that sites replace
 	routes    []hostRoute // those that they have made
@@ -38,11 +37,12 @@ type routers struct {
 type hostRoute struct{ router, host, prefix string }
 
 // readRouters judges the routers of a service.
-func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefik) *routers {
-	written := labelsOf(s)
-	r := &routers{labels: proxy.Fold(written), implicit: s.Name + "-" + project, access: map[string]proxy.Access{}}
+func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
+	written := labelsOf(c.Service)
+	r := &routers{labels: proxy.Fold(written), implicit: c.Service.Name + "-" + c.Project.Name, access: map[string]proxy.Access{}}
 	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(written) != "" })
 	r.ignored = len(readers) == 0
+	defaulted := r.addDefaultRules(c, readers)
 
 	for _, router := range r.names() {
 		if r.ignored {
@@ -50,7 +50,11 @@ func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefi
 			continue
 		}
 
-		r.access[router] = accessThrough(readers, r.labels.Below(router), s)
+		through := readers
+		if t := defaulted[router]; t != nil {
+			through = []*proxy.Traefik{t}
+		}
+		r.access[router] = accessThrough(through, r.labels.Below(router), c)
 		otherTarget := r.otherTarget(router)
 		if otherTarget != "" {
 			r.foreign = append(r.foreign, router)
@@ -60,17 +64,58 @@ func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefi
 	return r
 }
 
+// addDefaultRules gives the routers without a rule that of the first proxy with a defaultRule, and returns that proxy by router.
+func (r *routers) addDefaultRules(c proxy.Container, readers []*proxy.Traefik) map[string]*proxy.Traefik {
+	defaulted := map[string]*proxy.Traefik{}
+	r.ruleless = map[string]string{}
+	first := slices.IndexFunc(readers, (*proxy.Traefik).HasDefaultRule)
+
+	for _, router := range r.httpRouters(c, first >= 0) {
+		if r.ignored || r.labels[router+".rule"] != "" {
+			continue
+		}
+		if first < 0 {
+			r.ruleless[router] = "it has no rule; add one, or name the project of a proxy with a defaultRule in " + proxyVariable
+			continue
+		}
+
+		rule, err := readers[first].DefaultRule(c, labelsOf(c.Service))
+		if err != nil {
+			r.ruleless[router] = fmt.Sprintf("it has no rule, and the defaultRule of service %s %v; add a rule", readers[first].Name(), err)
+			continue
+		}
+		r.labels[router+".rule"], defaulted[router] = rule, readers[first]
+	}
+	return defaulted
+}
+
+// httpRouters returns the routers for HTTP in the labels, or else the one that Traefik makes up. It makes one for any container whose
+// image exposes a port, but only those count whose files show that they are meant to be reached.
+func (r *routers) httpRouters(c proxy.Container, hasDefaultRule bool) (list []string) {
+	const section = "traefik.http.routers"
+	for _, name := range r.labels.Names(section) {
+		list = append(list, section+"."+name)
+	}
+
+	otherProtocol := r.labels.Enabled("traefik.tcp") || r.labels.Enabled("traefik.udp")
+	listens := proxy.IsTrue(r.labels["traefik.enable"]) || len(c.Service.Expose) > 0 || len(c.Service.Ports) > 0
+	if len(list) == 0 && (r.labels.Enabled("traefik.http.services") || (hasDefaultRule && listens && !otherProtocol)) {
+		return []string{section + "." + proxy.Normalize(r.implicit)}
+	}
+	return list
+}
+
 // routersOfFiles judges the routers of a file provider. They are never converted, but may guard a host.
 func routersOfFiles(t *proxy.Traefik) *routers {
 	r := &routers{labels: t.Files, access: map[string]proxy.Access{}}
 	for _, router := range r.names() {
-		r.access[router] = t.Access(r.labels.Below(router), types.ServiceConfig{})
+		r.access[router] = t.Access(r.labels.Below(router), proxy.Container{})
 	}
 	return r
 }
 
 // accessThrough returns the access by the first proxy that serves a router to the public, or else by one that may get its requests.
-func accessThrough(traefiks []*proxy.Traefik, router proxy.Settings, to types.ServiceConfig) (best proxy.Access) {
+func accessThrough(traefiks []*proxy.Traefik, router proxy.Settings, to proxy.Container) (best proxy.Access) {
 	for i, t := range traefiks {
 		a := t.Access(router, to)
 		if a.Closed == "" {

@@ -10,7 +10,10 @@ import (
 )
 
 // assumedPublic ends the note about a proxy that is not in the project.
-const assumedPublic = "so only the labels restrict the sites; if the proxy does too, `include` its file, and leave it out with --without"
+const assumedPublic = "so only the labels restrict the sites; if the proxy does too, name its directory in " + proxyVariable
+
+// emailVariable holds the address for certificates.
+const emailVariable = "ACME_EMAIL"
 
 // labels converts the labels of Traefik and Caddy to sites, and the others to labels of the pods.
 func (s *service) labels() {
@@ -25,12 +28,25 @@ func (s *service) labels() {
 	for _, router := range own.names() {
 		used = append(used, traefikRouter{s, own, router}.convert()...)
 	}
+	for router, reason := range own.ruleless {
+		s.omit("labels."+router+".rule", "no site serves this router: %s", reason)
+		used = append(used, traefikRouter{s, own, router}.reported()...)
+	}
 	for _, block := range caddyBlocks(own.labels) {
 		used = append(used, s.caddy(block, own.labels)...)
 	}
 
 	for key, value := range all {
 		s.plain("labels."+key, value)
+	}
+	maps.DeleteFunc(all, isOfCaddyBlock) // those of own.labels have their imports and variables replaced
+	for key, value := range own.labels {
+		if isOfCaddyBlock(key, value) {
+			all[key] = value
+		}
+	}
+
+	for key, value := range all {
 		switch {
 		case slices.Contains(used, key), strings.HasPrefix(key, middlewares): // a router that lacks its middleware says so
 		case strings.HasPrefix(key, "traefik.") && strings.HasSuffix(key, ".tls.options"):
@@ -44,6 +60,11 @@ func (s *service) labels() {
 		}
 	}
 	s.set("spec.labels."+serviceLabel, api.Str(nameOf(s.in.Name)))
+}
+
+func isOfCaddyBlock(key, _ string) bool {
+	block, _, _ := strings.Cut(key, ".")
+	return proxy.CaddyBlock().MatchString(block)
 }
 
 // siteKey returns the key of the site for a host.
@@ -92,7 +113,13 @@ func (s *service) site(name string, tls bool) api.Fields {
 	if !tls {
 		return site
 	}
-	if email, _ := s.variable("ACME_EMAIL"); email != "" {
+
+	email, isSet := s.variable(emailVariable)
+	if !isSet && s.proxies.email != "" {
+		email = s.proxies.email
+		s.note("certificates come from Let's Encrypt with the proxy's address, %s; %s= orders none", email, emailVariable)
+	}
+	if email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)
 	} else {
 		s.omit("labels", "%s has HTTP only; for a certificate, set ACME_EMAIL in .env, which accepts the terms of Let's Encrypt", name)

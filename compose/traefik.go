@@ -30,8 +30,7 @@ func (r traefikRouter) convert() []string {
 
 	if reason := r.access[r.name].Closed; reason != "" {
 		s.omit("labels."+r.name+".rule", "no site serves this router: %s", reason)
-		_, _, used := r.port()
-		return append(used, r.name+".middlewares", r.name+".tls.options")
+		return r.reported()
 	}
 	if slices.ContainsFunc(s.proxies.traefiks, (*proxy.Traefik).IsAssumed) {
 		s.note("the files lack the settings of Traefik, %s", assumedPublic)
@@ -41,6 +40,12 @@ func (r traefikRouter) convert() []string {
 		return r.passthrough()
 	}
 	return r.http()
+}
+
+// reported returns the labels that need no remark of their own once the router is reported as left out.
+func (r traefikRouter) reported() []string {
+	_, _, used := r.port()
+	return append(used, r.name+".middlewares", r.name+".tls.options")
 }
 
 // port returns the router's port, or 0 if it is unknown, the label with its scheme, and the labels that it used.

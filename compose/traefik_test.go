@@ -42,14 +42,27 @@ func servedTo(p *Project, host, path string) string {
 
 // `make apps` checks the records against Traefik under Docker. The project's name says whether it must be refused.
 func TestSitesServeNoRequestThatTraefikRefuses(t *testing.T) {
-	projects, _ := filepath.Glob("testdata/traefik/*.yaml")
+	compareWithRecords(t, "traefik")
+}
+
+// `make apps` checks the records against Caddy.
+func TestSitesServeNoRequestThatCaddyRefuses(t *testing.T) { compareWithRecords(t, "caddy") }
+
+// compareWithRecords checks the projects in a folder of testdata. A file of the same name in shared is the project of their proxy.
+func compareWithRecords(t *testing.T, folder string) {
+	projects, _ := filepath.Glob("testdata/" + folder + "/*.yaml")
 	if len(projects) == 0 {
 		t.Fatal("there are no projects")
 	}
 
 	for _, file := range projects {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			p, err := Read(t.Context(), Options{Files: []string{file}, Name: "p", Without: []string{"proxy"}})
+			o, shared := Options{Files: []string{file}, Name: "p", Without: []string{"proxy"}}, "shared/"+filepath.Base(file)
+			if _, err := os.Stat(filepath.Join("testdata", folder, shared)); err == nil {
+				o.Environment, o.Without = []string{proxyVariable + "=" + shared}, nil
+			}
+
+			p, err := Read(t.Context(), o)
 			if err != nil && strings.Contains(file, "refused-") && strings.Contains(err.Error(), "would serve its requests without") {
 				return
 			}
@@ -60,25 +73,27 @@ func TestSitesServeNoRequestThatTraefikRefuses(t *testing.T) {
 
 			for line := range strings.Lines(string(record)) {
 				words := strings.Fields(line)
-				compareWithTraefik(t, p, words[0], words[1], words[2:])
+				compareWithProxy(t, p, words[0], words[1], words[2:])
 			}
 		})
 	}
 }
 
-// compareWithTraefik checks one request. The router for NAME.test is NAME.
-func compareWithTraefik(t *testing.T, p *Project, host, path string, answers []string) {
-	ours, router := servedTo(p, host, path), "routers."+strings.TrimSuffix(host, ".test")+"."
+// compareWithProxy checks one request. The router or service for NAME.test is NAME, and hosts that begin with unconverted
+// need no site.
+func compareWithProxy(t *testing.T, p *Project, host, path string, answers []string) {
+	name, _, _ := strings.Cut(host, ".")
+	ours, omitted, mayLack := servedTo(p, host, path), strings.Join(p.Omitted, "\n"), strings.HasPrefix(host, "unconverted")
 	isService := func(answer string) bool { return answer[0] > '9' }
-	isReported := strings.Contains(strings.Join(p.Omitted, "\n"), router)
+	isReported := strings.Contains(omitted, "routers."+name+".") || strings.Contains(omitted, "services."+name+".labels")
 	hasSite := p.Objects[api.Key{Kind: "Site", Namespace: p.Namespace, Name: nameOf(host)}] != nil
 
 	switch {
 	case ours != "" && !slices.Contains(answers, ours):
-		t.Errorf("%s%s reaches %s, but Traefik answers %s", host, path, ours, answers)
-	case ours == "" && slices.ContainsFunc(answers, isService) && host != "unconverted.test":
-		t.Errorf("%s%s is not served, but Traefik answers %s; left out: %q", host, path, answers, p.Omitted)
-	case !hasSite && (slices.Contains(answers, "401") || slices.Contains(answers, "403")):
+		t.Errorf("%s%s reaches %s, but the proxy answers %s", host, path, ours, answers)
+	case ours == "" && slices.ContainsFunc(answers, isService) && !mayLack:
+		t.Errorf("%s%s is not served, but the proxy answers %s; left out: %q", host, path, answers, p.Omitted)
+	case !hasSite && !mayLack && (slices.Contains(answers, "401") || slices.Contains(answers, "403")):
 		t.Errorf("%s has no site for those whom its guard admits; left out: %q", host, p.Omitted)
 	case !hasSite && !isReported:
 		t.Errorf("%s has no site, and nothing says so: %q", host, p.Omitted)

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/types"
-
 	"starling.dev/starling/internal/base/lazy"
 )
 
@@ -51,11 +49,23 @@ func ReadCaddy(c Container) *Caddy {
 		caddy.base, caddy.unreadable = c.readFile(file)
 	}
 
-	caddy.base = caddyVariable().ReplaceAllStringFunc(caddyComment().ReplaceAllString(caddy.base, ""), func(text string) string {
-		name, fallback, _ := strings.Cut(text[len("{$"):len(text)-len("}")], ":")
-		return cmp.Or(c.variable(name), fallback)
-	})
+	caddy.base = withVariables([]*Caddy{caddy}, caddyComment().ReplaceAllString(caddy.base, ""))
 	return caddy
+}
+
+// withVariables replaces each {$NAME} with the value of the first proxy that has one. Without any proxy, the text stays.
+func withVariables(caddies []*Caddy, text string) string {
+	if len(caddies) == 0 {
+		return text
+	}
+
+	return caddyVariable().ReplaceAllStringFunc(text, func(variable string) (value string) {
+		name, fallback, _ := strings.Cut(variable[len("{$"):len(variable)-len("}")], ":")
+		for _, c := range caddies {
+			value = cmp.Or(value, c.container.variable(name))
+		}
+		return cmp.Or(value, fallback)
+	})
 }
 
 // option returns the value of a flag, or of the variable that overrides it.
@@ -81,7 +91,7 @@ func (c *Caddy) Restriction(address string) string {
 }
 
 // Hides returns why the public does not reach a service at an address through this proxy, or "".
-func (c *Caddy) Hides(address string, to types.ServiceConfig) string {
+func (c *Caddy) Hides(address string, to Container) string {
 	name, port := c.container.Service.Name, "443"
 	if strings.HasPrefix(address, "http://") {
 		port = "80"
@@ -92,21 +102,16 @@ func (c *Caddy) Hides(address string, to types.ServiceConfig) string {
 		return fmt.Sprintf("service %s reads only the labels that begin with %s", name, prefix)
 	case !slices.Contains(c.container.public(map[string]string{"80": ":80", "443": ":443"}), port):
 		return fmt.Sprintf("service %s does not publish port %s at all addresses; use `peer forward`, or write a Site with allow", name, port)
-	case !c.container.reaches(to) || !c.isOnIngress(to):
+	case !c.container.Reaches(to) || !c.isOnIngress(to):
 		return fmt.Sprintf("it is on no ingress network of service %s", name)
 	}
 	return ""
 }
 
 // isOnIngress reports whether a service is on one of the networks that the proxy names, if it names any.
-func (c *Caddy) isOnIngress(s types.ServiceConfig) bool {
+func (c *Caddy) isOnIngress(to Container) bool {
 	ingress := List(cmp.Or(c.container.variable("CADDY_INGRESS_NETWORKS"), c.option("ingress-networks")))
-	for key := range c.container.networkOwner(s).Networks {
-		if slices.Contains(ingress, c.container.Project.Networks[key].Name) {
-			return true
-		}
-	}
-	return len(ingress) == 0 || s.Labels["caddy_ingress_network"] != ""
+	return len(ingress) == 0 || to.isOnAny(ingress) || to.Service.Labels["caddy_ingress_network"] != ""
 }
 
 // CaddyHost returns an address of Caddy without its scheme, port and path.

@@ -48,32 +48,31 @@ func (c Container) hasDockerSocket() bool {
 	return slices.ContainsFunc(c.Service.Volumes, func(v types.ServiceVolumeConfig) bool { return path.Base(v.Target) == "docker.sock" })
 }
 
-// networkOwner returns the service whose network another one uses. That is mostly itself.
-func (c Container) networkOwner(s types.ServiceConfig) types.ServiceConfig {
-	if name, shares := strings.CutPrefix(s.NetworkMode, types.ServicePrefix); shares {
+// networkOwner returns the service whose network the container uses. That is mostly its own.
+func (c Container) networkOwner() types.ServiceConfig {
+	if name, shares := strings.CutPrefix(c.Service.NetworkMode, types.ServicePrefix); shares {
 		return c.Project.AllServices()[name]
 	}
-	return s
+	return c.Service
 }
 
-// reaches reports whether the container can connect to a service.
-func (c Container) reaches(s types.ServiceConfig) bool {
-	if c.Project == nil {
-		return true // it is unknown
+// networks returns the names that the container's networks have in Docker.
+func (c Container) networks() (names []string) {
+	for key := range c.networkOwner().Networks {
+		names = append(names, c.Project.Networks[key].Name)
 	}
+	return names
+}
 
-	own, theirs := c.networkOwner(c.Service).Networks, c.networkOwner(s).Networks
-	if len(own) == 0 || len(theirs) == 0 {
-		return true // one has the machine's network, or Docker's bridge
-	}
+// isOnAny reports whether the container is on one of some networks.
+func (c Container) isOnAny(networks []string) bool {
+	return slices.ContainsFunc(c.networks(), func(name string) bool { return slices.Contains(networks, name) })
+}
 
-	shared := slices.Collect(maps.Keys(own))
-	for key := range theirs {
-		if slices.ContainsFunc(shared, func(other string) bool { return c.Project.Networks[other].Name == c.Project.Networks[key].Name }) {
-			return true
-		}
-	}
-	return false
+// Reaches reports whether the container can connect to another. One without networks is unknown, or has that of the machine, or
+// Docker's bridge.
+func (c Container) Reaches(other Container) bool {
+	return len(c.networks()) == 0 || len(other.networks()) == 0 || other.isOnAny(c.networks())
 }
 
 // IsAllAddresses reports whether a socket that is bound to an address accepts connections at any address.
@@ -112,7 +111,7 @@ func (c Container) rank(address string) int {
 
 // published returns the TCP ports that lead to a port of the container from all addresses of the machine.
 func (c Container) published(port string) (list []string) {
-	owner := c.networkOwner(c.Service)
+	owner := c.networkOwner()
 	if owner.NetworkMode == "host" {
 		return []string{port}
 	}

@@ -5,4 +5,7 @@
 //
 // A route is also left out if its entry point is unpublished, bound to one address or only redirects; if TLS options may ask for a
 // client certificate; or if a router with a higher priority gets its requests.
+//
+// Start reading at traefik.go for Traefik. For Caddy, caddy.go has the proxy's own settings, and blocks.go turns snippets and the
+// handles of a wildcard into plain blocks.
 package proxy

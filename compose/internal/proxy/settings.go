@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"maps"
+	"net/mail"
 	"path"
 	"slices"
 	"strconv"
@@ -19,6 +20,14 @@ type Settings map[string]string
 func IsTrue(text string) bool {
 	value, _ := strconv.ParseBool(text)
 	return value
+}
+
+// letsEncrypt is the directory from which proxies order certificates by default.
+const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+
+func isEmail(text string) bool {
+	address, err := mail.ParseAddress(text)
+	return err == nil && address.Address == text
 }
 
 // List splits a value at its commas and spaces.

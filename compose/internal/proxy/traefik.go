@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/types"
-
 	"starling.dev/starling/internal/base/lazy"
 )
 
@@ -63,6 +61,17 @@ func (t *Traefik) Ignores(labels map[string]string) string {
 	return reason
 }
 
+// Email returns the address with which the proxy orders certificates from Let's Encrypt, or "".
+func (t *Traefik) Email() string {
+	for _, name := range t.static.Names("certificatesresolvers") {
+		acme := t.static.Below("certificatesresolvers." + name + ".acme")
+		if isEmail(acme["email"]) && cmp.Or(acme["caserver"], letsEncrypt) == letsEncrypt {
+			return acme["email"]
+		}
+	}
+	return ""
+}
+
 // Access says how the public reaches a router.
 type Access struct {
 	// Closed says why no site may serve the router, or is empty.
@@ -79,7 +88,7 @@ type Access struct {
 }
 
 // Access judges a router, given its settings and the service that it leads to.
-func (t *Traefik) Access(router Settings, to types.ServiceConfig) Access {
+func (t *Traefik) Access(router Settings, to Container) Access {
 	if t.unreadable != nil {
 		return Access{Closed: unreadable(t.Name(), t.unreadable)}
 	}
@@ -100,7 +109,7 @@ func (t *Traefik) Access(router Settings, to types.ServiceConfig) Access {
 	}
 	a.Restricted = a.Closed != ""
 
-	if !t.container.reaches(to) {
+	if !t.container.Reaches(to) {
 		a.Closed = fmt.Sprintf("service %s shares no network with it", t.Name())
 	}
 	return a

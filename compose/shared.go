@@ -1,0 +1,152 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/computer"
+	"starling.dev/starling/compose/internal/proxy"
+)
+
+// proxyVariable names the project of a proxy that several projects share, and those with its middlewares, with commas between them.
+const proxyVariable = "PROXY_PROJECT"
+
+// inventoryProxy is the field of the inventory that has the value of proxyVariable in the last apply.
+const inventoryProxy = "spec.values.proxy"
+
+// loadShared loads the projects that proxyVariable names. They are only read: no object comes from them. Files that use the variable
+// may have their own meaning for it, so for them a value that names no proxy counts as none.
+func (p *conversion) loadShared(ctx context.Context, o Options) error {
+	value, isSet := p.source.Environment[proxyVariable]
+	if !isSet {
+		return nil
+	}
+
+	err := p.loadProxy(ctx, o, value)
+	if err == nil {
+		p.proxyProject = &value
+		return nil
+	}
+	if _, used := p.vars.used[proxyVariable]; used {
+		p.shared = nil
+		p.note("%s is an ordinary variable here: %v", proxyVariable, err)
+		return nil
+	}
+	return fmt.Errorf("%s: %w", proxyVariable, err)
+}
+
+// loadProxy loads the projects in a list. Unless that is empty, one of them or this project must have a proxy.
+func (p *conversion) loadProxy(ctx context.Context, o Options, list string) error {
+	if list == "" {
+		return nil
+	}
+
+	for path := range strings.SplitSeq(list, ",") {
+		path = strings.TrimSpace(path)
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(p.dir, path)
+		}
+		if err := p.loadOther(ctx, o, path); err != nil {
+			return err
+		}
+	}
+
+	isProxy := func(c proxy.Container) bool { return c.IsTraefik() || c.IsCaddy() }
+	if len(findContainers(p.withShared(), isProxy)) == 0 {
+		return fmt.Errorf("%s has no service that runs Traefik or caddy-docker-proxy; name the proxy's directory", list)
+	}
+	return nil
+}
+
+// loadOther adds the project of a directory or a file to the shared ones, unless it is this one. It gets its own .env, and the exported
+// variables, but for those of Compose itself, which are meant for this project.
+func (p *conversion) loadOther(ctx context.Context, own Options, path string) error {
+	info, err := p.computer.Stat(path)
+	if err != nil {
+		return err
+	}
+
+	isOfCompose := func(entry string) bool { return strings.HasPrefix(entry, "COMPOSE_") }
+	o := Options{Files: []string{path}, Environment: slices.DeleteFunc(slices.Clone(own.Environment), isOfCompose)}
+	if info.IsDir() {
+		if o, err = o.In(path); err != nil {
+			return err
+		}
+	}
+	if len(o.Files) == 0 {
+		return fmt.Errorf("%s has no Compose file; name the proxy's directory, or its file", path)
+	}
+	file := resolved(p.computer, o.Files[0])
+	if slices.ContainsFunc(own.Files, func(path string) bool { return resolved(p.computer, path) == file }) {
+		return nil
+	}
+
+	other := newConversion(p.computer)
+	if err := other.load(ctx, o); err != nil {
+		return fmt.Errorf("%s: %w", strings.Join(o.Files, ", "), err)
+	}
+	if missing := other.vars.missing(); len(missing) > 0 {
+		return fmt.Errorf("%s needs %s, which may restrict the routes; set it in the .env of that project, if only to an empty value",
+			o.Files[0], strings.Join(missing, ", "))
+	}
+
+	isSame := func(known *conversion) bool { return known.dir == other.dir && known.source.Name == other.source.Name }
+	if !slices.ContainsFunc(p.withShared(), isSame) {
+		p.shared = append(p.shared, other)
+	}
+	return nil
+}
+
+// resolved returns the absolute path of an existing file, without symbolic links.
+func resolved(from computer.Access, path string) string {
+	path, _ = from.Abs(path)
+	path, _ = from.EvalSymlinks(path)
+	return path
+}
+
+// missing returns the variables that are empty because they are not set. An empty password or token admits nobody, so those don't count.
+func (v *variables) missing() []string {
+	names := slices.Concat(slices.Collect(maps.Values(v.lacks))...)
+	for name, given := range v.given {
+		if given == "" && name == strings.ToUpper(name) {
+			names = append(names, name)
+		}
+	}
+	return unique(slices.DeleteFunc(names, confidential))
+}
+
+// withShared returns this project, and those that proxyVariable names.
+func (p *conversion) withShared() []*conversion { return append([]*conversion{p}, p.shared...) }
+
+// trackProxy returns the value of inventoryProxy after the apply. It fails if the sites were made with the settings of a proxy that this
+// apply doesn't know, since they would lose its guards.
+func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields) (string, error) {
+	if p.proxyProject != nil {
+		return *p.proxyProject, nil
+	}
+	last := old.String(inventoryProxy)
+	if last == "" {
+		return "", nil
+	}
+
+	for line := range strings.FieldsSeq(old.String(inventoryField)) {
+		name, isSite := strings.CutPrefix(line, "Site/")
+		if !isSite {
+			continue
+		}
+		key := api.Key{Kind: "Site", Namespace: p.Namespace, Name: name}
+		switch o, err := get(ctx, c, key); {
+		case err != nil:
+			return "", err
+		case o != nil:
+			return "", fmt.Errorf("%s depends on the proxy in %s, and %s is not set; set it in .env, "+
+				"or empty it with %[3]s= to serve the routes without that proxy's guards", key, last, proxyVariable)
+		}
+	}
+	return "", nil
+}
