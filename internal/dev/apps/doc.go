@@ -1,6 +1,6 @@
 // Package apps runs real software from ordinary Compose files in a lab, and checks its behaviour. It has only tests, which need
 // the build tag apps: run `make apps`, or `make apps APPS=Sentinel` for some. The images stay in /var/cache/starling-apps.
-// APPS=Traefik compares real Traefik with the records in compose/testdata/traefik, which the flag -rewrite renews.
+// APPS=Traefik and APPS=Caddy compare these proxies with the records in compose/testdata, which the flag -rewrite renews.
 //
 // Each folder of testdata is a stack. testdata/images has a folder for each image:
 //

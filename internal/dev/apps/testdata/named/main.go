@@ -1,4 +1,4 @@
-// Command named answers each request at port 80 with its host name.
+// Command named answers each request at port 80 with its host name. As a login, at /verify, it admits nobody.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 )
 
 func main() {
-	answer := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, os.Getenv("HOSTNAME")) }
-	log.Fatal(http.ListenAndServe(":80", http.HandlerFunc(answer)))
+	http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, os.Getenv("HOSTNAME")) })
+	http.HandleFunc("/verify", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	log.Fatal(http.ListenAndServe(":80", nil))
 }
