@@ -43,6 +43,7 @@ func (s *service) convert() {
 	}
 	s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
 	convertUpdate(s)
+	noteUpdaters(s)
 	convertSchedule(s)
 	s.program()
 	s.hooks()
