@@ -237,6 +237,8 @@ func namespacesAreClosed(t *testing.T, alice, bob *laptop) {
 	} {
 		refuses(t, bob.run(t, "", line), "bob may not")
 	}
+	linked := "{kind: Service, name: db, namespace: shop, spec: {select: {app: db}, local: {links: [default]}}}"
+	refuses(t, bob.run(t, linked, "apply -f -"), "would offer its names", "bob may not change objects in namespace default")
 	says(t, bob.run(t, "", "can bob delete pod/hidden").String(), "exit code 1", "no: bob may not change objects in namespace default")
 	alice.works(t, "", "get pod/hidden", "ready")
 }

@@ -11,6 +11,7 @@ const (
 	FieldNames       = "spec.local.names"
 	FieldPodPrefixes = "spec.local.podPrefixes"
 	FieldDomains     = "spec.local.domains"
+	FieldLinks       = "spec.local.links"
 )
 
 const maxLocalName = 253
@@ -28,8 +29,15 @@ func localRules(f api.Fields, add api.Report) {
 			}
 		}
 	}
+	for _, namespace := range f.Strings(FieldLinks) {
+		if err := api.CheckName(namespace); err != nil {
+			add(FieldLinks, "%v", err)
+		}
+	}
 }
 
 func localNames(f api.Fields) service.LocalNames {
-	return service.LocalNames{Names: f.Strings(FieldNames), PodPrefixes: f.Strings(FieldPodPrefixes), Domains: f.Strings(FieldDomains)}
+	return service.LocalNames{
+		Names: f.Strings(FieldNames), PodPrefixes: f.Strings(FieldPodPrefixes), Domains: f.Strings(FieldDomains), Links: f.Strings(FieldLinks),
+	}
 }

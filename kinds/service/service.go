@@ -54,6 +54,10 @@ var table = api.Table{
 			Doc: "Beginnings of names for single pods of a deployment or job. With shop-web-, the name shop-web-1 leads to the first pod."},
 		{Path: FieldDomains, Type: api.TypeStrings, Since: features.Docker,
 			Doc: "Domains that may follow the service's name and its local names. With backend, the service db is also db.backend."},
+		{Path: FieldLinks, Type: api.TypeStrings, Since: features.Guest,
+			Doc: "Other namespaces with which this service shares names, as on a network of Docker. Its pods and those of each service there " +
+				"with a common domain find each other by their names without a dot. A namespace's own names win, and a name that two " +
+				"others offer leads to neither. Allows still apply. A namespace's first link to another takes the right to change both."},
 		{Path: "spec.pool", Type: api.TypeString,
 			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, " +
 				"if the pool has both. Pods see a client's address only on the machine that answers, and one of IPv4 behind the " +
@@ -76,7 +80,7 @@ var table = api.Table{
 		{Path: "spec.select.*", Key: api.KeyLabel},
 		{Path: "spec.ports", Doc: "The service's ports, by name. Each has an SRV record: _NAME._PROTOCOL.SERVICE.NAMESPACE.svc.cluster."},
 		{Path: "spec.ports.*", Key: api.KeyName, Doc: "One port of the service."},
-		{Path: "spec.local", Doc: "Further names, which only the pods of the service's namespace know."},
+		{Path: "spec.local", Doc: "Further names, which only the pods of the service's namespace know, and those of linked ones."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the service should reach."},
 		{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
 	},

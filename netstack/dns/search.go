@@ -42,7 +42,10 @@ func (z zone) findShort(name, namespace string, q dns.Question) (found, bool) {
 	}
 
 	if dns.CountLabel(name) == 1 {
-		return z.find(name+namespace+".pod."+root, q)
+		if f, exists := z.find(name+namespace+".pod."+root, q); exists {
+			return f, true
+		}
+		return z.findLinked(strings.TrimSuffix(name, "."), q)
 	}
 	if f, exists := z.find(name+"svc."+root, q); exists {
 		return f, true
@@ -52,7 +55,7 @@ func (z zone) findShort(name, namespace string, q dns.Question) (found, bool) {
 
 // findLocal answers for the [service.LocalNames] of a namespace. A name with a dot may also exist outside, as that of a mail server
 // does. As in Docker, it then hides only the addresses and mail exchangers there.
-func (z zone) findLocal(name, namespace string, q dns.Question) (f found, exists bool) {
+func (z zone) findLocal(name, namespace string, q dns.Question) (found, bool) {
 	directory, ok := z.directory.(interface {
 		Local(namespace, name string) []service.Service
 	})
@@ -60,8 +63,23 @@ func (z zone) findLocal(name, namespace string, q dns.Question) (f found, exists
 	if !ok || (strings.Contains(name, ".") && !hidden) {
 		return found{}, false
 	}
+	return z.addressesOfAll(directory.Local(namespace, name), q)
+}
 
-	services := directory.Local(namespace, name)
+// findLinked answers for a name of one label that a linked namespace offers to the client. Longer names may be public ones, which
+// another namespace must not hide.
+func (z zone) findLinked(name string, q dns.Question) (found, bool) {
+	directory, ok := z.directory.(interface {
+		Linked(client service.Pod, name string) []service.Service
+	})
+	if !ok {
+		return found{}, false
+	}
+	return z.addressesOfAll(directory.Linked(z.client, name), q)
+}
+
+// addressesOfAll answers for a name that some services share.
+func (z zone) addressesOfAll(services []service.Service, q dns.Question) (f found, exists bool) {
 	for _, s := range services {
 		f.records, f.service = append(f.records, z.serviceAddresses(s, q)...), s.Key
 	}

@@ -22,8 +22,8 @@ type Directory struct {
 	owners   map[netip.Addr]Owner
 	// labelled holds the pods, and selectors the services that select pods, so that a change reads only those that it concerns.
 	labelled, selectors labels.Index[api.Key]
-	// servicesIn holds the services of each namespace.
-	servicesIn map[string]map[api.Key]struct{}
+	// servicesIn holds the services of each namespace, and linkingTo those with a link to it.
+	servicesIn, linkingTo map[string]map[api.Key]struct{}
 	// on holds the pods of each machine.
 	on map[string]map[api.Key]struct{}
 }
@@ -34,7 +34,7 @@ func NewDirectory() *Directory {
 		next: map[api.Key]bool{},
 		pods: map[api.Key]Pod{}, services: map[api.Key]Service{}, machines: map[string]Machine{}, owners: map[netip.Addr]Owner{},
 		labelled: labels.Index[api.Key]{}, selectors: labels.Index[api.Key]{},
-		servicesIn: map[string]map[api.Key]struct{}{}, on: map[string]map[api.Key]struct{}{},
+		servicesIn: map[string]map[api.Key]struct{}{}, linkingTo: map[string]map[api.Key]struct{}{}, on: map[string]map[api.Key]struct{}{},
 	}
 }
 
@@ -95,6 +95,7 @@ func (d *Directory) changeSpecs(c Change, dirty map[api.Key]bool) (gone []api.Ke
 	for _, s := range c.Services {
 		note(s.Key)
 		d.setNext(s.Key, s.Next, dirty)
+		d.setLinks(s.Key, s.Local.Links)
 		add(d.servicesIn, s.Namespace, s.Key)
 		d.selectors.Remove(s.Key, d.services[s.Key].terms())
 		if !s.Proxy.IsValid() {
@@ -106,6 +107,7 @@ func (d *Directory) changeSpecs(c Change, dirty map[api.Key]bool) (gone []api.Ke
 	for _, k := range c.GoneServices {
 		note(k)
 		d.setNext(k, nil, dirty)
+		d.setLinks(k, nil)
 		remove(d.servicesIn, k.Namespace, k)
 		d.selectors.Remove(k, d.services[k].terms())
 		delete(d.services, k)

@@ -14,6 +14,8 @@ type LocalNames struct {
 	PodPrefixes []string
 	// Domains may follow any of these names, and the service's own, after a dot.
 	Domains []string
+	// Links lists the other namespaces with which the service shares names; see [Directory.Linked].
+	Links []string `json:",omitempty"`
 }
 
 // Hyphened returns the name of an object for a name as Compose files write it.
@@ -26,15 +28,24 @@ func (d *Directory) Local(namespace, name string) (list []Service) {
 	defer d.mu.RUnlock()
 
 	for k := range d.servicesIn[namespace] {
-		s := d.services[k]
-		named, number := s.matchLocal(name)
-		if named {
-			list = append(list, s)
-		} else if p, ok := d.numbered(s.Spec, number); ok {
-			list = append(list, Service{Spec: Spec{Key: s.Key}, Endpoints: []Endpoint{s.Endpoint(p)}})
+		if named, ok := d.local(d.services[k], name); ok {
+			list = append(list, named)
 		}
 	}
 	return list
+}
+
+// local returns the part of a service that has a local name.
+func (d *Directory) local(s Service, name string) (Service, bool) {
+	named, number := s.matchLocal(name)
+	if named {
+		return s, true
+	}
+	p, ok := d.numbered(s.Spec, number)
+	if !ok {
+		return Service{}, false
+	}
+	return Service{Spec: Spec{Key: s.Key}, Endpoints: []Endpoint{s.Endpoint(p)}}, true
 }
 
 // matchLocal reports whether a name is a local name of the whole service. If it names one pod, number is positive.

@@ -21,14 +21,14 @@ type Privileges struct {
 	weakened admit.Weakened
 }
 
-// MayWeaken returns an error if edits equal root on a machine, and the caller lacks that right.
+// MayWeaken returns an error if edits equal root on a machine, or link to another namespace, and the caller lacks that right.
 func (p *Privileges) MayWeaken(caller Caller, core *peer.Core, edits []peer.Edit) *api.Error {
 	need := Need{Right: Privileged}
 	if caller.Has(need) {
 		return nil
 	}
 	if need.Because = admit.Privilege(core, &p.weakened, edits); need.Because == "" {
-		return nil
+		return caller.mayLink(core.Cluster(nil), edits)
 	}
 	return caller.May(need)
 }
