@@ -53,6 +53,9 @@ type Service struct {
 	DependsOn []string
 	// Environment holds its variables, with secrets in clear text. One that is passed on, but is not set, is nil.
 	Environment map[string]*string
+
+	proxied        proxied
+	sharedNetworks []string
 }
 
 func (p *conversion) describeServices() {
@@ -65,6 +68,7 @@ func (p *conversion) describeServices() {
 		p.Services[name] = Service{
 			Workload: p.workload(s), Container: container, Built: s.Build != nil || slices.Contains(p.unbuilt, s.Image),
 			DependsOn: slices.Sorted(maps.Keys(s.DependsOn)), Environment: s.Environment,
+			proxied: p.proxiedOf(name), sharedNetworks: sharedNetworks(p.source, s),
 		}
 	}
 }

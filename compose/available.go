@@ -60,7 +60,7 @@ func whyUnavailable(ctx context.Context, c Cluster, key api.Key, f api.Fields) (
 	if len(lacking) == len(machines) {
 		return "no machine for it has that, or only a drained one; put the vendor's CDI file into /etc/cdi, and apply again", nil
 	}
-	if allowed, err := mayUseDevices(ctx, c); err != nil || !allowed {
+	if allowed, err := can(ctx, c, &apiv1.CanRequest{Right: "privileged"}); err != nil || !allowed {
 		return "devices take the role privileged", err
 	}
 
@@ -73,15 +73,15 @@ func whyUnavailable(ctx context.Context, c Cluster, key api.Key, f api.Fields) (
 	return "", err
 }
 
-// mayUseDevices reports whether the caller has the right to devices. A cluster that can't be asked has no roles.
-func mayUseDevices(ctx context.Context, c Cluster) (bool, error) {
+// can reports whether the caller has a right. A cluster that can't be asked has no roles.
+func can(ctx context.Context, c Cluster, right *apiv1.CanRequest) (bool, error) {
 	roles, ok := c.(interface {
 		Can(context.Context, *apiv1.CanRequest) (*apiv1.CanResponse, error)
 	})
 	if !ok {
 		return true, nil
 	}
-	got, err := roles.Can(ctx, &apiv1.CanRequest{Right: "privileged"})
+	got, err := roles.Can(ctx, right)
 	return got.GetAllowed(), err
 }
 

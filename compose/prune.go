@@ -90,7 +90,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if shared != "" {
 		p.Objects[own][inventoryProxy] = api.Str(shared)
 	}
-	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c)); err != nil {
+	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c), p.linkProjects(ctx, c)); err != nil {
 		return nil, err
 	}
 	return gone, cmp.Or(p.keepImages(ctx, c), p.keepJobs(ctx, c), p.keepVolumes(ctx, c),

@@ -69,10 +69,7 @@ func (s *service) separation() {
 		s.refuseIsolatedNetwork(name, n)
 		n.DriverOpts = maps.Clone(n.DriverOpts)
 		delete(n.DriverOpts, defaultBinding)
-		if take(&n.External) {
-			s.note("networks.%s is external; services of other projects have names of the form SERVICE.PROJECT", name)
-		}
-		n.Name, n.Attachable, n.EnableIPv6, n.Internal = "", false, nil, false
+		n.Name, n.External, n.Attachable, n.EnableIPv6, n.Internal = "", false, false, nil, false
 		accept(&n.Driver, "bridge", "overlay")
 		place{s.conversion, "networks"}.rest(name, n)
 
