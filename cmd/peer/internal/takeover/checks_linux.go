@@ -52,17 +52,12 @@ func (p *Plan) checkSharing(user, path string, writes bool) {
 
 // checkNetworks names the containers outside of the project that share a network with it. A trial may not notice their loss.
 func (p *Plan) checkNetworks(others []docker.Container) {
-	networks := map[string]bool{}
 	for _, replicas := range p.containers {
-		for name := range replicas[0].NetworkSettings.Networks {
-			networks[name] = name != "bridge" && name != "host" && name != "none" // these resolve no names
-		}
-	}
-
-	for _, c := range others {
-		for _, name := range slices.Sorted(maps.Keys(c.NetworkSettings.Networks)) {
-			if networks[name] && c.State.Running {
-				p.warn("%s stays in Docker's network %s; it and the project will reach each other only at published ports", c.Name, name)
+		for _, c := range others {
+			for _, name := range commonNetworks(c, replicas[0]) {
+				if c.State.Running {
+					p.warn("%s stays in Docker's network %s; it and the project will reach each other only at published ports", c.Name, name)
+				}
 			}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/docker"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds/service"
 )
 
 // Plan matches Docker's containers with the objects of the files.
@@ -51,6 +52,7 @@ func (t *Takeover) Plan(ctx context.Context, project *compose.Project, edits []*
 	p := match(project, edits, t.own, known, t.Without)
 	p.checkOthers(t.others)
 	p.checkNetworks(t.others)
+	p.checkEntrances(t.others, t.AllowUnreachable)
 	p.checkFiles(t.Files)
 	if !t.NoFallback {
 		p.checkTrial()
@@ -159,6 +161,13 @@ func replicasOf(f api.Fields) int {
 
 // checkTrial looks for services that a trial affects.
 func (p *Plan) checkTrial() {
+	for _, e := range p.edits {
+		for _, other := range api.Fields(e.GetFields()).Strings(service.FieldLinks) {
+			p.warn("%s finds the project's names during the trial, and a fallback would lose what it writes; "+
+				"if it writes to the project, stop it, or add --no-fallback", other)
+		}
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.containers)) {
 		c := p.containers[name][0]
 		if c.State.Running && c.State.Health.Status == "unhealthy" {

@@ -33,6 +33,8 @@ type Config struct {
 	Without []string
 	// NoFallback skips the trial.
 	NoFallback bool
+	// AllowUnreachable accepts that services lose routes or ports.
+	AllowUnreachable bool
 	// Note is for the history.
 	Note string
 }

@@ -15,15 +15,20 @@ open once it is ready; if it fails before, Docker's containers run again. After 
 
 A takeover needs the role admin, and refuses files whose mounts or variables differ from those of the containers. A
 service without a health check or ports is ready after a few seconds, or after 30 if it has crashed. A read-only mount
-that is too large for a config becomes a volume. A directory that has become a volume stays one until you rename it.`
+that is too large for a config becomes a volume. A directory that has become a volume stays one until you rename it.
+
+It stops before Docker does if a service would lose a way in: a published port, a route of its labels, HTTPS for a host,
+or, for a service without ports and sites, a proxy or tunnel of another project in its network. A Site that you add with
+-f replaces the routes of its service. --yes does not accept such a loss; --allow-unreachable does.`
 
 // fromDocker holds the flags of `peer deploy --from-docker`.
-type fromDocker struct{ on, noFallback, agreed bool }
+type fromDocker struct{ on, noFallback, allowUnreachable, agreed bool }
 
 func (d *fromDocker) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&d.on, "from-docker", false, "take over the Compose project that this machine's Docker runs")
 	f.BoolVar(&d.noFallback, "no-fallback", false, "with --from-docker: open the ports at the start, and never go back to Docker after it")
+	f.BoolVar(&d.allowUnreachable, "allow-unreachable", false, "with --from-docker: accept that services lose routes or ports")
 	f.BoolVar(&d.agreed, "yes", false, "with --from-docker: don't ask at a terminal")
 	for _, other := range []string{"name", "builder", "snapshot", "prune"} {
 		cmd.MarkFlagsMutuallyExclusive("from-docker", other)
@@ -34,7 +39,7 @@ var errNoProject = errors.New("--from-docker needs the project's Compose file; r
 
 func (d fromDocker) run(ctx context.Context, c *command.Parts, session deploy.Session, from sources, note string) error {
 	if !d.on {
-		return errors.New("--no-fallback and --yes need --from-docker")
+		return errors.New("--no-fallback, --allow-unreachable and --yes need --from-docker")
 	}
 	if len(from.files) == 0 {
 		return errNoProject

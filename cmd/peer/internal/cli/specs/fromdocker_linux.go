@@ -15,7 +15,7 @@ func (d fromDocker) takeOver(ctx context.Context, c *command.Parts, session depl
 	_, on, _ := c.Conn.Context() // the first call reports the error
 	t, err := takeover.New(ctx, takeover.Config{
 		Session: session, Remote: on.Login != "" || len(on.Hosts) > 0,
-		Files: from.files, Without: from.compose.Without, NoFallback: d.noFallback, Note: note,
+		Files: from.files, Without: from.compose.Without, NoFallback: d.noFallback, AllowUnreachable: d.allowUnreachable, Note: note,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,116 @@
+package takeover
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/site"
+)
+
+// checkEntrances looks for the ways by which clients reach a service in Docker, and won't afterwards. A trial does not notice them,
+// since its ports are closed. Unless the person has accepted the loss, it is refused.
+func (p *Plan) checkEntrances(others []docker.Container, accepted bool) {
+	var losses []string
+	for _, name := range slices.Sorted(maps.Keys(p.containers)) {
+		lost := slices.Concat(p.project.Unserved(name), p.lostPorts(name), p.lostProxies(name, others))
+		if len(lost) > 0 {
+			losses = append(losses, fmt.Sprintf("clients will no longer reach %s through %s", name, strings.Join(lost, ", ")))
+		}
+	}
+
+	if accepted {
+		p.Warnings = append(p.Warnings, losses...)
+	} else if len(losses) > 0 {
+		p.refuse("%s\nDocker still serves. Change what is left out above, publish a port, or add a Site with -f. "+
+			"To take over anyway, add --allow-unreachable", strings.Join(losses, "\n"))
+	}
+}
+
+// lostPorts returns the ports of the machine that lead to a service only in Docker.
+func (p *Plan) lostPorts(service string) (lost []string) {
+	f := p.fields(p.project.Services[service].Workload)
+	if sharesNetwork(f) { // Docker ignores its ports, too
+		return nil
+	}
+
+	public, local := pod.HostPorts(f), pod.LoopbackPorts(f)
+	for target, bindings := range p.containers[service][0].HostConfig.PortBindings {
+		for _, b := range bindings {
+			address, _ := netip.ParseAddr(b.HostIP) // none means all
+			kept := publishes(public, b, target) || (address.IsLoopback() && publishes(local, b, target))
+			if !kept {
+				lost = append(lost, describePort(b, target))
+			}
+		}
+	}
+
+	const shown = 5 // a range may have thousands
+	lost = slices.Compact(slices.Sorted(slices.Values(lost)))
+	if len(lost) > shown {
+		return append(lost[:shown], fmt.Sprintf("%d more ports", len(lost)-shown))
+	}
+	return lost
+}
+
+// publishes reports whether one of some ports replaces a binding for a container's port, such as 80/tcp.
+func publishes(ports []host.HostPort, b docker.Binding, target string) bool {
+	number, protocol, _ := strings.Cut(target, "/")
+	inside, _ := strconv.Atoi(number)
+	outside, _ := strconv.Atoi(b.HostPort) // 0 if Docker chooses it, maybe from a range
+	if pod.ClusterUser(outside) != "" {
+		return true // a range skips the cluster's ports, and its programs take another
+	}
+	return protocol != "sctp" && slices.ContainsFunc(ports, func(p host.HostPort) bool {
+		return int(p.Pod) == inside && (outside == 0 || int(p.Host) == outside)
+	})
+}
+
+func describePort(b docker.Binding, target string) string {
+	port := "port " + cmp.Or(b.HostPort, "for "+target)
+	if b.HostIP == "" {
+		return port
+	}
+	return port + " of " + b.HostIP
+}
+
+// lostProxies returns the proxies and tunnels of other projects that stay in Docker, and may be the only way to a service.
+func (p *Plan) lostProxies(service string, others []docker.Container) (lost []string) {
+	workload := p.project.Services[service].Workload
+	f := p.fields(workload)
+	if pod.HasHostPorts(f) || f.Has("spec.completions") || slices.ContainsFunc(p.edits, leadsTo(workload.Name)) {
+		return nil
+	}
+
+	for _, c := range others {
+		isProxy := c.State.Running && (c.Publishes("80") || c.Publishes("443") || isTunnel(c))
+		if isProxy && len(commonNetworks(c, p.containers[service][0])) > 0 {
+			lost = append(lost, "Docker's container "+c.Name)
+		}
+	}
+	return lost
+}
+
+// leadsTo returns a test for the sites with a route to a service.
+func leadsTo(service string) func(*apiv1.Edit) bool {
+	return func(e *apiv1.Edit) bool {
+		return isSite(e) && slices.ContainsFunc(site.Routes(api.Fields(e.GetFields())), func(r site.Route) bool { return r.Weights[service] > 0 })
+	}
+}
+
+// commonNetworks returns the networks in which two containers find each other by name.
+func commonNetworks(a, b docker.Container) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.NetworkSettings.Networks)), func(name string) bool {
+		_, both := b.NetworkSettings.Networks[name]
+		return !both || name == "bridge" || name == "host" || name == "none"
+	})
+}
