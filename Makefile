@@ -117,7 +117,8 @@ generate: ## Generate code from api/v1/starling.proto, the rules of diagnosis an
 	$(MAKE) reference
 
 reference: ## Generate docs/reference from the tables of fields, the help, and the lists of codes and metrics
-	go test ./api ./cmd/peer/internal/cli ./internal/diagnose/explain ./internal/telemetry/metrics -run TestReferenceIsCurrent -rewrite-docs
+	go test ./api ./cmd/peer/internal/cli ./internal/base/claims ./internal/diagnose/explain ./internal/telemetry/metrics \
+	  -run TestReferenceIsCurrent -rewrite-docs
 
 clean: ## Remove what was built
 	rm -rf bin dist

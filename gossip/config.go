@@ -11,10 +11,11 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/base/claims"
 )
 
 // DefaultStreamPort is the TCP port of streams.
-const DefaultStreamPort = 7947
+const DefaultStreamPort = claims.StreamPort
 
 // TransportConfig configures a [Transport].
 type TransportConfig struct {

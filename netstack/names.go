@@ -8,22 +8,23 @@ import (
 	"net/netip"
 	"strings"
 
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/internal/base/lazy"
 )
 
 // PodLinkPrefix begins the name of the machine's end of every pod's link. Firewall rules match
 // "slp*".
-const PodLinkPrefix = "slp"
+const PodLinkPrefix = claims.PodLinks
 
 // interfaceLinkPrefix begins the name of the machine's end of an additional link of a pod, which is
 // a port of a bridge. Its traffic is bridged, not routed, so rules for pod links must not match it.
-const interfaceLinkPrefix = "sli"
+const interfaceLinkPrefix = claims.InterfaceLinks
 
 // TranslatorLink is the machine's link to its NAT64.
-const TranslatorLink = "slnat64"
+const TranslatorLink = claims.TranslatorLink
 
 // TunnelLink is the machine's WireGuard device.
-const TunnelLink = "slwg"
+const TunnelLink = claims.TunnelLink
 
 // PodLink is the name of a pod's end of its link.
 const PodLink = "eth0"

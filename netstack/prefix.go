@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+
+	"starling.dev/starling/internal/base/claims"
 )
 
 // Lengths of the cluster's, the machines' and the services' prefixes.
@@ -60,7 +62,7 @@ func ServicePrefix(cluster netip.Prefix) netip.Prefix {
 }
 
 // PodIPv4Range returns the range of pods' masqueraded IPv4 addresses, which is the same on every machine.
-func PodIPv4Range() netip.Prefix { return netip.MustParsePrefix("10.63.0.0/16") }
+func PodIPv4Range() netip.Prefix { return netip.MustParsePrefix(claims.PodRange) }
 
 // MachineAddress returns the machine's own address in its /96. The machine serves DNS there, and it
 // is the source of what the machine sends to pods.

@@ -1,7 +1,9 @@
 package netstack
 
+import "starling.dev/starling/internal/base/claims"
+
 // The devices of synchronous volumes listen at their machine's address, each on one of SyncPorts TCP ports from FirstSyncPort on.
 const (
-	FirstSyncPort = 29700
-	SyncPorts     = 256
+	FirstSyncPort = claims.FirstSyncPort
+	SyncPorts     = claims.SyncPorts
 )

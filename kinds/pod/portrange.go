@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/kinds/internal/fields"
 )
 
@@ -48,9 +49,9 @@ func parseRun(s string) (first, count int) {
 // ClusterUser returns the part of the cluster that has a port by default, or "". A machine may use other ports, or no tunnel.
 func ClusterUser(port int) string {
 	switch port {
-	case 7946, 7947:
+	case claims.GossipPort, claims.StreamPort:
 		return host.ByPeer
-	case 51820:
+	case claims.TunnelPort:
 		return host.ByTunnel
 	}
 	return ""

@@ -29,7 +29,7 @@ func containerRules() []Rule {
 
 func networkRules() []Rule {
 	return []Rule{
-		{Of: "netstack", Own: []string{"api", "internal/base/lazy"}},
+		{Of: "netstack", Own: []string{"api", "internal/base/claims", "internal/base/lazy"}},
 		{Of: "netstack/...", Libraries: slices.Concat(kernel, []string{"github.com/miekg/dns"}), Own: []string{"api", "host", "netstack/..."}},
 		{Of: "netstack/dns64", Libraries: []string{"github.com/miekg/dns"}, Own: []string{"netstack/xlat"}},
 		{Of: "netstack/linux/firewall", Libraries: slices.Concat(system, []string{"github.com/google/nftables"}), Own: []string{

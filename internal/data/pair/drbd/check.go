@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+
+	"starling.dev/starling/internal/base/claims"
 )
 
 const (
@@ -63,7 +65,7 @@ func (m machine) load() error {
 
 	if m.read(procFile) == "" {
 		if _, err := m.run("modprobe", "drbd"); err != nil {
-			return fmt.Errorf("%w; install a kernel that has the module drbd", err)
+			return fmt.Errorf("%w; install a kernel that has the module drbd, or on Ubuntu the package %s", err, claims.UbuntuModules)
 		}
 	}
 	if err := m.checkModule(); err != nil {
