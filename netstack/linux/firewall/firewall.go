@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -86,6 +87,7 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 		}
 		if len(list) > 0 {
 			f := set.finding(list)
+			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" }) // a doubt explains no other fault
 			f.Sites = slices.ContainsFunc(list, func(b blocked) bool { return b.isVisit(links[0], peer) })
 			f.Pods = slices.ContainsFunc(list, func(b blocked) bool { return b.isForOwnPods() })
 			f.IPv4 = set.table.Family == nftables.TableFamilyIPv4
@@ -179,6 +181,7 @@ func isOurs(table string) bool {
 type drop struct {
 	base, chain string // the base chain, and the chain that has the rule or policy
 	by          string // describes the rule or policy
+	unless      string // describes an earlier rule that can't be judged, and may accept the packet; usually empty
 }
 
 // blocked is a need whose packets a table drops.
@@ -199,7 +202,7 @@ func (s ruleset) judge(p packet) (drop, bool) {
 		}
 		result, d := s.follow(name, p, 0)
 		if result == unsettled && s.dropsByPolicy(name) {
-			result, d = dropped, drop{chain: name, by: "policy drop of chain " + name}
+			result, d.chain, d.by = dropped, name, "policy drop of chain "+name
 		}
 		if result == dropped {
 			d.base = name
@@ -212,37 +215,43 @@ func (s ruleset) judge(p packet) (drop, bool) {
 // maxJumps is the maximum depth of jumps in nftables.
 const maxJumps = 16
 
-// follow returns what the rules of a chain do with a packet. Some rules may or may not match,
-// because they test something that is not known here. For the traffic of pods, follow skips such
-// rules, because most of its packets don't match them. For other packets, it assumes that such
-// a rule accepts the packet, because rules often list the machines that may connect.
+// follow returns what the rules of a chain do with a packet. Some rules may or may not match, because they test something that
+// is not known here. Such a rule drops nothing, and it opens nothing unless it is [likely] to match. For the traffic of pods,
+// follow skips all of them, because most of its packets don't match them.
 func (s ruleset) follow(chain string, p packet, depth int) (fate, drop) {
 	if depth > maxJumps {
 		return unsettled, drop{}
 	}
+	var unless string
 	for i, rule := range s.rules[chain] {
 		verdict, matches := p.match(rule.Exprs, s.set)
 		sure := matches == yes
 		if verdict == nil || matches == no || (!sure && p.isPodTraffic) {
 			continue
 		}
+
+		result, d := unsettled, drop{}
 		switch verdict.Kind {
 		case expr.VerdictAccept:
-			return accepted, drop{}
+			result = accepted
 		case expr.VerdictDrop:
-			if sure {
-				return dropped, drop{chain: chain, by: s.describeRule(chain, i)}
-			}
+			result, d = dropped, drop{chain: chain, by: s.describeRule(chain, i)}
 		case expr.VerdictReturn:
-			return unsettled, drop{}
+			return unsettled, drop{unless: unless}
 		case expr.VerdictJump, expr.VerdictGoto:
-			result, by := s.follow(verdict.Chain, p, depth+1)
-			if result == accepted || sure && (result == dropped || verdict.Kind == expr.VerdictGoto) {
-				return result, by
-			}
+			result, d = s.follow(verdict.Chain, p, depth+1)
+		}
+
+		unless = cmp.Or(unless, d.unless)
+		switch {
+		case result == accepted && matches == maybe:
+			unless = cmp.Or(unless, s.describeRule(chain, i))
+		case result == accepted, sure && (result == dropped || verdict.Kind == expr.VerdictGoto):
+			d.unless = unless
+			return result, d
 		}
 	}
-	return unsettled, drop{}
+	return unsettled, drop{unless: unless}
 }
 
 // describeRule names the rule at an index of a chain.
@@ -273,6 +282,10 @@ func (s ruleset) finding(list []blocked) Finding {
 	}
 	for _, by := range rules {
 		problems = append(problems, fmt.Sprintf("%s in table %s drops %s", by, s.name(), enumerate(what[by])))
+	}
+
+	if i := slices.IndexFunc(list, func(b blocked) bool { return b.unless != "" }); i >= 0 {
+		problems = append(problems, list[i].unless+" may accept some of them, but can't be judged")
 	}
 
 	if s.ufwIPv4 != nil {

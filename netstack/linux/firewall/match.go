@@ -9,7 +9,6 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
-	"github.com/google/nftables/xt"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack/linux/nft"
@@ -28,6 +27,7 @@ type packet struct {
 	family   byte   // NFPROTO_IPV4 | NFPROTO_IPV6
 	protocol byte   // 0: any
 	port     uint16 // destination port
+	fromPort uint16 // source port
 	icmp     byte   // the type of an ICMPv6 message
 
 	source, destination netip.Prefix // the known bytes of the addresses
@@ -37,11 +37,24 @@ type packet struct {
 }
 
 // field is a value that a rule loads from a packet. Bytes with mask 0 are unknown.
-type field struct{ value, mask []byte }
+type field struct {
+	value, mask []byte
+	isAddress   bool
+}
 
-func known(value []byte) field { return field{value, bytes.Repeat([]byte{0xff}, len(value))} }
+func known(value []byte) field {
+	return field{value: value, mask: bytes.Repeat([]byte{0xff}, len(value))}
+}
 
-func unknown(size uint32) field { return field{make([]byte, size), make([]byte, size)} }
+func unknown(size uint32) field { return field{value: make([]byte, size), mask: make([]byte, size)} }
+
+// undecided returns the answer of a test that needs unknown bytes of the field.
+func (f field) undecided() answer {
+	if f.isAddress {
+		return likely
+	}
+	return maybe
+}
 
 func (f field) isKnown() bool { return len(f.mask) > 0 && !slices.Contains(f.mask, 0) }
 
@@ -49,8 +62,11 @@ func (f field) isKnown() bool { return len(f.mask) > 0 && !slices.Contains(f.mas
 type answer int
 
 const (
-	no answer = iota
-	maybe
+	no    answer = iota
+	maybe        // the test is unknown here
+	// likely is the answer of a test for an unknown address, since rules often list the machines that may connect, and that of
+	// a rate limit, which the first packets pass.
+	likely
 	yes
 )
 
@@ -88,6 +104,10 @@ func (p packet) match(exprs []expr.Any, set func(name string) []nftables.SetElem
 			now = loaded.isIn(set(e.SetName), e.Invert)
 		case *expr.Match:
 			now = p.matchXT(e)
+		case *expr.Fib:
+			loaded = p.route(e)
+		case *expr.Limit:
+			now = likely
 		case *expr.Counter, *expr.Log:
 		case *expr.Verdict:
 			return e, matches
@@ -123,6 +143,14 @@ func (p packet) tracked(key expr.CtKey) field {
 	return unknown(4)
 }
 
+// route returns the result of a look at the routes. Only the type of an incoming packet's destination is known.
+func (p packet) route(e *expr.Fib) field {
+	if e.ResultADDRTYPE && e.FlagDADDR && p.hook == nftables.ChainHookInput && p.protocol != unix.IPPROTO_ICMPV6 {
+		return known(binaryutil.NativeEndian.PutUint32(unix.RTN_LOCAL))
+	}
+	return unknown(4)
+}
+
 func (p packet) meta(key expr.MetaKey) field {
 	name := func(s string) field { return known(append([]byte(s), make([]byte, unix.IFNAMSIZ-len(s))...)) }
 	switch {
@@ -142,7 +170,7 @@ func (p packet) meta(key expr.MetaKey) field {
 	return unknown(unix.IFNAMSIZ)
 }
 
-// payload returns a header field: an address, the protocol, the destination port, or an ICMPv6 type.
+// payload returns a header field: an address, the protocol, the hop limit, a port, the flags of TCP, or an ICMPv6 type.
 func (p packet) payload(e *expr.Payload) field {
 	header := unknown(max(e.Offset+e.Len, 40))
 	know := func(at int, value ...byte) {
@@ -165,16 +193,39 @@ func (p packet) payload(e *expr.Payload) field {
 		know(9, p.protocol)
 	case e.Base == expr.PayloadBaseNetworkHeader:
 		know(6, p.protocol)
+		if p.protocol == unix.IPPROTO_ICMPV6 {
+			know(7, 255) // neighbour discovery has the highest hop limit
+		}
 	case e.Base == expr.PayloadBaseTransportHeader && p.protocol == unix.IPPROTO_ICMPV6:
-		know(0, p.icmp)
+		know(0, p.icmp, 0)
 	case e.Base == expr.PayloadBaseTransportHeader && p.port != 0:
-		know(2, binary.BigEndian.AppendUint16(nil, p.port)...)
+		know(0, binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(nil, p.fromPort), p.port)...)
+		if p.protocol == unix.IPPROTO_TCP {
+			know(13, p.tcpFlags())
+		}
 	}
-	return field{header.value[e.Offset : e.Offset+e.Len], header.mask[e.Offset : e.Offset+e.Len]}
+
+	firstAddress := uint32(nft.Source6)
+	if p.family == unix.NFPROTO_IPV4 {
+		firstAddress = nft.Source4
+	}
+	return field{
+		value: header.value[e.Offset : e.Offset+e.Len], mask: header.mask[e.Offset : e.Offset+e.Len],
+		isAddress: e.Base == expr.PayloadBaseNetworkHeader && e.Offset >= firstAddress,
+	}
+}
+
+func (p packet) tcpFlags() byte {
+	const syn, ack = 0x02, 0x10
+	if p.isReply {
+		return syn | ack
+	}
+	return syn
 }
 
 func (f field) bitwise(e *expr.Bitwise) field {
 	out := unknown(uint32(len(f.value)))
+	out.isAddress = f.isAddress
 	for i := range min(len(f.value), len(e.Mask), len(e.Xor)) {
 		out.value[i] = f.value[i]&e.Mask[i] ^ e.Xor[i]
 		if e.Mask[i] == 0 {
@@ -203,10 +254,10 @@ func (f field) compare(c *expr.Cmp) answer {
 		if whole {
 			return answerOf(c.Op == expr.CmpOpEq)
 		}
-		return maybe
+		return f.undecided()
 	}
 	if !whole {
-		return maybe
+		return f.undecided()
 	}
 	order := bytes.Compare(value, c.Data)
 	return answerOf(c.Op == expr.CmpOpLt && order < 0 || c.Op == expr.CmpOpLte && order <= 0 ||
@@ -214,8 +265,11 @@ func (f field) compare(c *expr.Cmp) answer {
 }
 
 func (f field) within(from, to []byte, not bool) answer {
-	if !f.isKnown() || len(from) != len(f.value) {
+	if len(from) != len(f.value) {
 		return maybe
+	}
+	if !f.isKnown() {
+		return f.undecided()
 	}
 	return answerOf((bytes.Compare(from, f.value) <= 0 && bytes.Compare(f.value, to) <= 0) != not)
 }
@@ -223,8 +277,11 @@ func (f field) within(from, to []byte, not bool) answer {
 // isIn looks up the field in a set of values or intervals. An interval consists of its first value
 // and the value after its last.
 func (f field) isIn(set []nftables.SetElement, not bool) answer {
-	if !f.isKnown() || len(set) == 0 || len(set[0].Key) != len(f.value) {
+	if len(set) == 0 || len(set[0].Key) != len(f.value) {
 		return maybe
+	}
+	if !f.isKnown() {
+		return f.undecided()
 	}
 	intervals := slices.ContainsFunc(set, func(e nftables.SetElement) bool { return e.IntervalEnd })
 	var below *nftables.SetElement // the largest element that is not above the value
@@ -238,66 +295,4 @@ func (f field) isIn(set []nftables.SetElement, not bool) answer {
 	}
 	found := below != nil && (bytes.Equal(below.Key, f.value) || intervals) && !below.IntervalEnd
 	return answerOf(found != not)
-}
-
-// matchXT tests matches of iptables that have no nftables expression.
-func (p packet) matchXT(m *expr.Match) answer {
-	ports := func(protocol byte, in [2]uint16, plain bool) answer {
-		if p.protocol == 0 || (p.port == 0 && p.protocol == protocol) || !plain {
-			return maybe
-		}
-		return answerOf(p.protocol == protocol && in[0] <= p.port && p.port <= in[1])
-	}
-	switch info := m.Info.(type) {
-	case *xt.Comment:
-		return yes
-	case *xt.ConntrackMtinfo3:
-		const alias = 1 << 13 // XT_CONNTRACK_STATE_ALIAS: the rule was written with "-m state"
-		if info.MatchFlags&^alias != uint16(xt.ConntrackState) || info.InvertFlags != 0 {
-			return maybe
-		}
-		return answerOf(info.StateMask&p.xtState() != 0)
-	case *xt.Tcp:
-		return ports(unix.IPPROTO_TCP, info.DstPorts, info.InvFlags == 0)
-	case *xt.Udp:
-		return ports(unix.IPPROTO_UDP, info.DstPorts, info.InvFlags == 0)
-	case *xt.Unknown:
-		if m.Name == "multiport" && m.Rev == 1 {
-			return p.matchMultiport(*info)
-		}
-	}
-	return maybe
-}
-
-// xtState returns the state of the packet's connection, in the bits of iptables' match "conntrack".
-func (p packet) xtState() uint16 {
-	const established, isNew, redirected = 1 << 1, 1 << 3, 1 << 7
-	state := uint16(isNew)
-	if p.isReply {
-		state = established
-	}
-	if p.redirected {
-		state |= redirected
-	}
-	return state
-}
-
-// matchMultiport tests a list of ports and ranges, which ufw writes for profiles such as "Nginx Full".
-func (p packet) matchMultiport(raw []byte) answer {
-	var m struct { // struct xt_multiport_v1
-		Flags, Count uint8
-		Ports        [15]uint16
-		BeginsRange  [15]bool
-		Invert       bool
-	}
-	const destinationPorts = 1 // XT_MULTIPORT_DESTINATION
-	if _, err := binary.Decode(raw, binary.NativeEndian, &m); err != nil || m.Flags != destinationPorts || p.port == 0 {
-		return maybe
-	}
-	found := false
-	for i, port := range m.Ports[:min(int(m.Count), len(m.Ports))] {
-		inRange := i > 0 && m.BeginsRange[i-1] && m.Ports[i-1] <= p.port && p.port <= port
-		found = found || port == p.port || inRange
-	}
-	return answerOf(found != m.Invert)
 }

@@ -157,8 +157,11 @@ func (p Port) needs(links []Link) (list []need) {
 
 var protocols = map[string]byte{"tcp": unix.IPPROTO_TCP, "udp": unix.IPPROTO_UDP, "ipv6-icmp": unix.IPPROTO_ICMPV6}
 
+// clientPort is a typical source port. Gossip and WireGuard send from their own ports, but a NAT may change those.
+const clientPort = 50000
+
 func incoming(link Link, family byte, protocol string, port uint16, what string) need {
-	p := packet{hook: nftables.ChainHookInput, in: link, family: family, protocol: protocols[protocol], port: port}
+	p := packet{hook: nftables.ChainHookInput, in: link, family: family, protocol: protocols[protocol], port: port, fromPort: clientPort}
 	return need{p, what, opening{protocolName: protocol, number: port}}
 }
 
@@ -174,7 +177,7 @@ func (n need) sent() need {
 // answer returns the need to answer the packets that n receives.
 func (n need) answer() need {
 	p := n.sent().packet
-	p.port, p.isReply = 0, true
+	p.port, p.fromPort, p.isReply = n.fromPort, n.port, true
 	return need{p, "this machine's answers", opening{output: true, established: true}}
 }
 
