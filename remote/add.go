@@ -18,6 +18,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/internal/base/progress"
 )
 
@@ -190,13 +191,7 @@ func (in Installer) homeFlags() string {
 const (
 	// factsScript prints one line for prepare.
 	factsScript = `has() { for p; do command -v $p >/dev/null || { echo false; return; }; done; echo true; }
-echo "facts: $(uname -m) $(date +%s) $(has systemctl) $(has containerd runc nft ip conntrack) $(has peer)"`
-	packagesScript = `command -v apt-get >/dev/null || { echo "install containerd, runc, nftables, iproute2 and conntrack there first" >&2; exit 1; }
-export DEBIAN_FRONTEND=noninteractive
-packages="nftables iproute2 conntrack"
-command -v containerd >/dev/null || packages="$packages containerd runc"
-apt-get -qq update
-apt-get -qq -o DPkg::Lock::Timeout=300 install -y --no-install-recommends $packages`
+echo "facts: $(uname -m) $(date +%%s) $(has systemctl) $(has %s) $(has %s) $(has peer)"`
 	// programScript takes the program's size, since a connection that breaks only ends the input.
 	programScript = `cd /usr/local/bin; cat >peer.new; [ $(wc -c <peer.new) = %d ]; chmod 755 peer.new; sync peer.new; mv peer.new peer`
 )
@@ -206,15 +201,15 @@ const maxSkew = time.Minute
 
 // prepare installs what the host lacks, and checks it. ahead is how far the cluster's clock is ahead of ours.
 func (in Installer) prepare(ctx context.Context, h Host, ahead time.Duration) error {
-	out, err := h.run(ctx, nil, factsScript)
+	out, err := h.run(ctx, nil, fmt.Sprintf(factsScript, programsOf(claims.Depends), programsOf(claims.Recommends)))
 	if err != nil {
 		return err
 	}
 	var arch string
 	var clock int64
-	var systemd, packages, installed bool
+	var systemd, required, recommended, installed bool
 	_, facts, _ := strings.Cut(out, "facts:")
-	if _, err := fmt.Sscan(facts, &arch, &clock, &systemd, &packages, &installed); err != nil {
+	if _, err := fmt.Sscan(facts, &arch, &clock, &systemd, &required, &recommended, &installed); err != nil {
 		return fmt.Errorf("%s: unexpected output of the shell: %q", h, out)
 	}
 	switch skew := (time.Until(time.Unix(clock, 0)) - ahead).Abs(); {
@@ -231,10 +226,16 @@ func (in Installer) prepare(ctx context.Context, h Host, ahead time.Duration) er
 			return err
 		}
 	}
-	if !packages {
+	if !required {
 		in.Say("%s: installing containerd and the network's tools", h)
-		if _, err := h.run(ctx, nil, packagesScript); err != nil {
+		if _, err := h.run(ctx, nil, installScript(claims.Depends)); err != nil {
 			return err
+		}
+	}
+	if !recommended {
+		in.Say("%s: installing the tools for volumes, backups and further machines", h)
+		if _, err := h.run(ctx, nil, installScript(claims.Recommends)); err != nil {
+			in.Say("%v; the machine is added without them", err)
 		}
 	}
 	if !installed {

@@ -21,4 +21,4 @@ contents:
   - {src: starling/*.md, dst: /usr/share/doc/starling/}
   - {src: starling/docs, dst: /usr/share/doc/starling/docs, type: tree}
   - {src: starling/LICENSE, dst: /usr/share/doc/starling/copyright}
-scripts: {postinstall: postinst, preremove: prerm, postremove: postrm}
+scripts: {preinstall: preinst, postinstall: postinst, preremove: prerm, postremove: postrm}
