@@ -6,19 +6,41 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+
+	"starling.dev/starling/internal/base/claims"
 )
 
 // addresses reads this machine's addresses and routes. It is an interface so that
 // tests can move a machine.
 type addresses interface {
-	// Own lists the machine's addresses, those of tunnels last. Other machines may not know
-	// a tunnel, such as the one that translates for this machine's own pods.
+	// Own lists the machine's addresses, those of tunnels last. Other machines may not know a tunnel.
 	Own() ([]netip.Addr, error)
 	// Towards returns the source address of packets to a target.
 	Towards(target netip.Addr) (netip.Addr, error)
+	// Internal returns the addresses that the peer has given to this machine itself. Other machines can't find it there.
+	Internal() prefixes
 }
 
-type hostAddresses struct{}
+type prefixes []netip.Prefix
+
+func (list prefixes) contain(a netip.Addr) bool {
+	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// hostAddresses reads the kernel's addresses. overlay is the prefix of the cluster's pods, or zero.
+type hostAddresses struct{ overlay netip.Prefix }
+
+// Internal returns the overlay, the address at which pods reach their machine, and those of the NAT64's link.
+func (h hostAddresses) Internal() prefixes {
+	list := prefixes{h.overlay, netip.MustParsePrefix(claims.MachineIPv4 + "/32")}
+	if link, err := net.InterfaceByName(claims.TranslatorLink); err == nil {
+		addrs, _ := link.Addrs() // the interface may have just disappeared
+		for _, a := range plainAddrs(addrs) {
+			list = append(list, netip.PrefixFrom(a, a.BitLen()))
+		}
+	}
+	return list
+}
 
 // Own lists the addresses of all interfaces, tunnels last. It omits the peer's own address
 // on the loopback interface, to which others have a route only once they know this machine.
@@ -79,7 +101,8 @@ func (hostAddresses) Towards(target netip.Addr) (netip.Addr, error) {
 // is the configured address, the bound address if that is a single one, an address that
 // leads to or from another machine, or the source address of the default route. The last
 // one is only a guess. A chosen address stays as long as the machine has it, so that the
-// choice doesn't flap between equally good interfaces.
+// choice doesn't flap between equally good interfaces. Only a proven address that the machine
+// has lost replaces its stand-in when it returns.
 type advertised struct {
 	fixed netip.Addr
 	host  addresses
@@ -87,6 +110,8 @@ type advertised struct {
 	mu     sync.Mutex
 	addr   netip.Addr
 	proven bool // Invariant: a proven address led to or from another machine.
+	// lost is the proven address that the machine had before addr, or zero.
+	lost netip.Addr
 	// listed holds the machine's own addresses when they were last listed.
 	listed []netip.Addr
 }
@@ -120,9 +145,9 @@ func (a *advertised) candidates() ([]netip.Addr, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []netip.Addr{current}
+	list, internal := []netip.Addr{current}, a.host.Internal()
 	for _, o := range own {
-		if usable(o) && !o.IsLoopback() && o != current {
+		if usable(o) && !o.IsLoopback() && o != current && !internal.contain(o) {
 			list = append(list, o)
 		}
 	}
@@ -140,6 +165,9 @@ func (a *advertised) reached(local, remote netip.Addr) (changed bool) {
 	if local.IsLoopback() && !a.addr.IsLoopback() && a.addr.IsValid() {
 		return false
 	}
+	if a.host.Internal().contain(local) {
+		return false
+	}
 	changed = a.addr != local
 	a.addr, a.proven = local, true
 	return changed
@@ -150,6 +178,11 @@ func (a *advertised) reached(local, remote netip.Addr) (changed bool) {
 func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.lost.IsValid() && a.isHere(a.lost) {
+		changed = a.addr != a.lost
+		a.addr, a.proven, a.lost = a.lost, true, netip.Addr{}
+		return changed, nil
+	}
 	if a.fixed.IsValid() || a.settled(targets) {
 		return false, nil
 	}
@@ -169,6 +202,9 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		return false, nil // a new guess is no better than the old one
 	}
 	changed = a.addr != addr
+	if changed && a.proven {
+		a.lost = a.addr
+	}
 	a.addr, a.proven = addr, proven
 	return changed, nil
 }
@@ -179,25 +215,32 @@ func (a *advertised) settled(targets []netip.Addr) bool {
 	if !a.proven && len(targets) > 0 || !slices.Contains(a.listed, a.addr) {
 		return false
 	}
-	src, err := a.host.Towards(a.addr)
-	return err == nil && src == a.addr
+	return a.isHere(a.addr)
+}
+
+// isHere reports whether an address routes to this machine itself.
+func (a *advertised) isHere(addr netip.Addr) bool {
+	src, err := a.host.Towards(addr)
+	return err == nil && src == addr
 }
 
 func (a *advertised) pick(targets, own []netip.Addr) (addr netip.Addr, proven bool) {
+	internal := a.host.Internal()
+	fits := func(addr netip.Addr) bool { return usable(addr) && !internal.contain(addr) }
 	for _, t := range targets {
 		src, err := a.host.Towards(t)
 		// A route to this machine itself proves nothing, unless all machines share the
 		// loopback.
-		if err == nil && usable(src) && (src != t || t.IsLoopback()) {
+		if err == nil && fits(src) && (src != t || t.IsLoopback()) {
 			return src, true
 		}
 	}
 	for _, t := range []netip.Addr{anywhere4, anywhere6} {
-		if src, err := a.host.Towards(t); err == nil && usable(src) && !src.IsLoopback() {
+		if src, err := a.host.Towards(t); err == nil && fits(src) && !src.IsLoopback() {
 			return src, false
 		}
 	}
-	own = slices.DeleteFunc(slices.Clone(own), func(o netip.Addr) bool { return !usable(o) })
+	own = slices.DeleteFunc(slices.Clone(own), func(o netip.Addr) bool { return !fits(o) })
 	slices.SortStableFunc(own, func(x, y netip.Addr) int {
 		if x.IsLoopback() == y.IsLoopback() {
 			return 0

@@ -30,6 +30,8 @@ func (h *fakeHost) Own() (list []netip.Addr, err error) {
 	return list, nil
 }
 
+func (*fakeHost) Internal() prefixes { return nil }
+
 func (h *fakeHost) Towards(target netip.Addr) (netip.Addr, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -178,4 +180,6 @@ func TestAdvertisedAddressOverTime(t *testing.T) {
 	h.set(slices.DeleteFunc(slices.Clone(h.own), func(s string) bool { return s == "192.168.56.10" }),
 		map[string]string{"default": "10.0.2.15", "192.168.57.11": "192.168.57.10"})
 	step("until the machine loses it", "192.168.57.10", true, choose("192.168.57.11"))
+	h.set(append(h.own, "192.168.56.10"), map[string]string{"192.168.56.10": "192.168.56.10", "192.168.57.11": "192.168.57.10"})
+	step("and it returns with its link", "192.168.56.10", true, choose("192.168.57.11"))
 }

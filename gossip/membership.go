@@ -16,10 +16,11 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/base/claims"
 )
 
 // DefaultGossipPort is the UDP port of membership.
-const DefaultGossipPort = 7946
+const DefaultGossipPort = claims.GossipPort
 
 // Streams connects members over mutual TLS. [Transport] implements it.
 type Streams interface {
@@ -43,6 +44,8 @@ type MembershipConfig struct {
 	// Advertise is the address that other machines use. Optional: the default is the source
 	// address towards the machine through which this one joins.
 	Advertise netip.Addr
+	// Overlay is the prefix of the cluster's own addresses, which are never advertised. Optional.
+	Overlay netip.Prefix
 	// Known is the peer table of the last run or of the join. Optional.
 	Known []Known
 	// Admitted reports whether a machine belongs to the cluster now. Gossip about other
@@ -154,7 +157,7 @@ func NewMembership(cfg MembershipConfig) (*Membership, error) {
 	}
 	cfg.Bind = bindOrDefault(cfg.Bind, DefaultGossipPort)
 	if cfg.host == nil {
-		cfg.host = hostAddresses{}
+		cfg.host = hostAddresses{overlay: cfg.Overlay}
 	}
 	keys, err := newKeys(cfg.Removals)
 	if err != nil {

@@ -243,6 +243,6 @@ func TestAMachineWithoutAMajoritySuspectsItself(t *testing.T) {
 	s.runFor(time.Minute)
 	s.switchOffZone("abb", 'b')
 	s.runFor(time.Minute)
-	says(t, s.why(s.machines[0], "machine/m2"), "First check the network of m1")
+	says(t, s.why(s.machines[0], "machine/m2"), "First check the network of m1", "peer join --no-run ADDRESS")
 	says(t, s.why(s.machines[0], "machine/m1"), "pods with onLoss: failover can't start")
 }

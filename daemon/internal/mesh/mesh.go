@@ -101,7 +101,7 @@ func (g *Mesh) Build(cfg Config) (err error) {
 		Cluster:   g.cfg.Home.Log.Cluster().String(),
 		Self:      gossip.Self{ID: g.cfg.Home.ID(), Name: g.cfg.Name, StreamPort: g.cfg.StreamPort},
 		Bind:      netip.AddrPortFrom(g.cfg.Bind, g.cfg.GossipPort),
-		Advertise: g.cfg.Advertise, Known: table.Known(), Admitted: g.admitted,
+		Advertise: g.cfg.Advertise, Overlay: g.cfg.Cluster, Known: table.Known(), Admitted: g.admitted,
 		Removals: func() uint64 { return g.cfg.Verifier.Snapshot().Removals() },
 		Streams:  g.Transport, OnMember: g.member, OnPeers: table.Save, Timing: timing, Log: log,
 		Paths:         g.Paths(),

@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/netstack/clat"
 )
 
 // joinAddresses returns where newcomers can reach this machine, as "host:port", best first. It waits until
@@ -23,11 +22,8 @@ func (g *Mesh) joinAddresses(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	var list []string
-	for i, a := range addrs {
-		// A newcomer has no route into the cluster's prefix, and the NAT64's own address is the same on every machine.
-		if !g.cfg.Cluster.Contains(a) && (i == 0 || !clat.IsOwn(a)) {
-			list = append(list, netip.AddrPortFrom(a, g.cfg.StreamPort).String())
-		}
+	for _, a := range addrs {
+		list = append(list, netip.AddrPortFrom(a, g.cfg.StreamPort).String())
 	}
 	return list, nil
 }

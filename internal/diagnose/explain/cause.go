@@ -261,7 +261,9 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 func (e steps) silenceRemedy(machine string) finding.Remedy {
 	remedy := finding.ForCode(api.MachineSilent)
 	if !e.hasQuorum() {
-		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. %s",
+		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. If the machines have "+
+			"new addresses, run `systemctl stop starling; peer join --no-run ADDRESS; systemctl start starling` on all but one, "+
+			"with the address of that one. %s",
 			e.scene.Self, machine, remedy.Text)
 	}
 	return remedy
