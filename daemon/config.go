@@ -58,6 +58,8 @@ type Config struct {
 	// WireGuard says whether this machine has a WireGuard device. The setting is stored; nil keeps it.
 	// Default: on where the kernel's device works.
 	WireGuard *bool
+	// WireGuardPort is the UDP port of that device. Default: its last one, at first 51820, or a spare one if that is taken.
+	WireGuardPort uint16
 	// Router lets the machine forward traffic between its own networks, even if it was the peer that turned forwarding on.
 	Router bool
 	// Registries lists registries that are used without TLS.

@@ -77,7 +77,7 @@ func (d *Daemon) newDoctor(links *facts.Links) *facts.Doctor {
 		Self: d.name, Address: d.facts.Address.Load, PodPrefix: d.facts.PodPrefix, Open: d.follower.OpenPorts, CheckSync: checkSync,
 		Metrics: func() machine.Metrics { return d.metrics.Settings() }, // the port is built later
 	}
-	return &facts.Doctor{Kernel: d.network, Ports: ports, Links: links, Proxy: d.follower, AppArmor: d.apparmor}
+	return &facts.Doctor{Kernel: d.network, Ports: ports, Links: links, Proxy: d.follower, AppArmor: d.apparmor, Names: d.names}
 }
 
 // newAlertSender returns the sender of alerts. It uses the daemon's parts only once the core runs.

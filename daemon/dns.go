@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"path/filepath"
 
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/internal/machine/standby"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
@@ -30,7 +31,8 @@ func (d *Daemon) buildNames(context.Context) error {
 			Address: netip.AddrPortFrom(netstack.MachineAddress(d.facts.Own), dnsPort), Cluster: d.facts.Cluster, NAT64: clat.DefaultPrefix,
 			Resolvers: append([]string{filepath.Join(d.cfg.Data, resolvers)}, dns.MachineFiles()...), API: d.cfg.Socket,
 		},
-		Socket: socket, Directory: d.follower.Directory(), Loaded: d.follower.Loaded(), PodNamespace: d.network.NamespacePath, Log: log,
+		ListenPort: claims.NamesPort,
+		Socket:     socket, Directory: d.follower.Directory(), Loaded: d.follower.Loaded(), PodNamespace: d.network.NamespacePath, Log: log,
 	})
 	return err
 }

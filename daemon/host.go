@@ -36,7 +36,10 @@ func (d *Daemon) buildHost(context.Context) error {
 			Kernel: d.network, NAT64: &d.nat64, Tunnels: d.tunnels, Follower: d.follower, Core: d.core,
 			Cluster: d.facts.Cluster, Cloud: d.facts.Delegated, Log: d.cfg.Logger,
 		}),
-		tunnels: tunnels.Switch{Device: d.tunnels, Told: d.home.WireGuard(), LAN: d.home.IsLAN(), Proof: keyproof.Make(tunnelKey, d.facts.Own)},
+		tunnels: tunnels.Switch{
+			Device: d.tunnels, Told: d.home.WireGuard(), LAN: d.home.IsLAN(), Proof: keyproof.Make(tunnelKey, d.facts.Own),
+			KeepPort: d.home.SetTunnelPort,
+		},
 
 		Refresher: d.runtime.Images(), ContainerRecords: d.runtime.Containers(), Syncer: d.syncStore,
 		Sender: d.alerts, runtime: d.runtime, volumes: d.syncStore, shares: d.shares, data: d.data,

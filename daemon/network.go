@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/daemon/internal/mesh"
 	"starling.dev/starling/daemon/internal/podnet"
 	"starling.dev/starling/daemon/internal/sleep"
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
@@ -31,7 +32,7 @@ func (d *Daemon) buildNetwork(context.Context) (err error) {
 		Mode: linux.Mode(d.home.Log.Genesis().Network), Cluster: prefix, Own: d.facts.Own, Scope: d.cfg.Namespace,
 		Forwarding: filepath.Join(filepath.Dir(d.cfg.Socket), "forwarding"), // in /run, which is empty after a boot
 		Repair:     d.repairNetwork, Again: d.pods.LookAtNetwork,
-		Router: d.cfg.Router, Log: d.cfg.Logger.With("part", "network"),
+		Router: d.cfg.Router, NamesPort: claims.NamesPort, Log: d.cfg.Logger.With("part", "network"),
 	})
 	if err != nil {
 		return fmt.Errorf("prepare the machine's network: %w", err)
@@ -65,7 +66,15 @@ func (d *Daemon) buildTunnels(context.Context) error {
 	if err != nil {
 		return err
 	}
+	ports, err := d.home.TunnelPorts()
+	if err != nil {
+		return err
+	}
+	if d.cfg.WireGuardPort != 0 {
+		ports = []uint16{d.cfg.WireGuardPort}
+	}
 	d.tunnels, err = wireguard.New(wireguard.Config{
+		Port: ports[0], Spare: ports[1:],
 		Private: private, Underlay: d.network.Underlay, Paths: &d.tunnelPaths, Log: d.cfg.Logger.With("part", "wireguard"),
 	})
 	return err

@@ -252,7 +252,7 @@ func (c *cluster) shell(t *testing.T, n int, script string) {
 func TestAnInvitationLacksTheAddressOfTheNAT64(t *testing.T) {
 	token, err := identity.ParseToken(need(t).invite(t, 1))
 	check(t, err)
-	if addresses := strings.Join(token.Addresses, " "); strings.Contains(addresses, "10.62.0.1:") {
+	if addresses := strings.Join(token.Addresses, " "); strings.Contains(addresses, "10.62.") {
 		t.Errorf("the token leads to %s", addresses)
 	}
 }

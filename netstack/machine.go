@@ -1,6 +1,11 @@
 package netstack
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+
+	"starling.dev/starling/internal/base/claims"
+)
 
 // Machine is the input of MachinePlan.
 type Machine struct {
@@ -12,11 +17,15 @@ type Machine struct {
 	IPv4 netip.Prefix // the pods' range behind this machine; zero if there is none
 	// Uplinks are the links to the cluster and to the rest of the world.
 	Uplinks []string
+	// WithoutIPv6 lists the uplinks on which IPv6 is disabled. Tunnels work over them.
+	WithoutIPv6 []string
 	// AcceptRA lists the links that need router advertisements, uplinks or not. By default a link
 	// ignores them while it forwards.
 	AcceptRA []string
 	Peers    []Peer
 	Transit  Transit
+	// NamesPort is the port to which queries for port 53 of the machine's address go. With 0, they stay at port 53.
+	NamesPort uint16
 }
 
 // Peer is a prefix that another machine answers for: its /96, or the /128 of one pod that moved
@@ -31,7 +40,7 @@ type Peer struct {
 
 // MachineIPv4 is the IPv4 address at which a pod reaches its own machine, whichever that is. Like [SelfIPv4], it is
 // of the range that RFC 7335 keeps from every network.
-var MachineIPv4 = netip.MustParseAddr("192.0.0.7")
+var MachineIPv4 = netip.MustParseAddr(claims.MachineIPv4)
 
 // MachinePlan returns the plan by which a machine's pods reach the cluster and the rest of the
 // world. Peers must be sorted by prefix.
@@ -55,6 +64,9 @@ func MachinePlan(m Machine) Plan {
 		{Prefix: single(MeshAddress(m.Own)), Link: "lo", Local: true, Source: MachineAddress(m.Own)},
 	}
 	for _, link := range m.Uplinks {
+		if slices.Contains(m.WithoutIPv6, link) {
+			continue
+		}
 		address := netip.PrefixFrom(LinkLocal(m.Own), 64)
 		plan.Addresses = append(plan.Addresses, Address{Link: link, Prefix: address})
 	}
@@ -84,9 +96,9 @@ func machineSysctls(m Machine) []Sysctl {
 	for _, link := range m.AcceptRA {
 		s = append(s, Sysctl{"net/ipv6/conf/" + link + "/accept_ra", "2"})
 	}
-	s = append(s, Sysctl{"net/ipv6/conf/all/forwarding", "1"})
+	s = append(s, Sysctl{claims.Forwarding6, "1"})
 	if m.IPv4.IsValid() {
-		s = append(s, Sysctl{"net/ipv4/ip_forward", "1"})
+		s = append(s, Sysctl{claims.Forwarding4, "1"})
 	}
 	if !m.LAN.IsValid() {
 		return s
@@ -153,15 +165,53 @@ func machineTable(m Machine) *Table {
 		In: LinkMatch{Name: anyPodLink}, Forged: true,
 		Verdict: Drop, Why: "a pod sends from its own addresses only",
 	}}
-	// A resolver fails at once if its query is refused, but repeats one that got no answer.
-	output := []Rule{{
-		Out: LinkMatch{Name: anyPodLink}, NoDNS: true,
-		Verdict: Drop, Why: "DNS clients wait for a peer that restarts",
-	}}
+	input, output := namesRules(MachineAddress(m.Own), m.NamesPort)
 	return &Table{Chains: []Chain{
 		{Name: "prerouting", Type: "filter", Hook: "prerouting", Priority: -300, Rules: sources},
 		{Name: "forward", Type: "filter", Hook: "forward", Priority: 0, Rules: forward},
-		{Name: "output", Type: "filter", Hook: "output", Priority: 0, Rules: output},
+		{Name: "unroutable", Type: "filter", Hook: "prerouting", Priority: afterNAT, Rules: unroutableRules(m.Cluster)},
+		{Name: "input", Type: "filter", Hook: "input", Priority: afterFirewalls, Rules: input},
+		{Name: "output", Type: "filter", Hook: "output", Priority: beforeTracking, Rules: output},
 		{Name: "postrouting", Type: "nat", Hook: "postrouting", Priority: 100, Rules: nat},
 	}}
+}
+
+// Priorities of chains, relative to those of the kernel and of other programs.
+const beforeTracking, afterNAT, afterFirewalls = -350, -90, 1000
+
+// namesRules returns the rules that lead from port 53 of the machine's address to the name server, which leaves that port to other
+// programs. They use no NAT, so that every firewall sees port 53 in both directions.
+//
+// A resolver fails at once if its query is refused, but repeats one that got no answer. It ignores an error that names another port.
+func namesRules(address netip.Addr, port uint16) (input, output []Rule) {
+	if port == 0 {
+		return nil, []Rule{{Out: LinkMatch{Name: anyPodLink}, NoDNS: true, Verdict: Drop, Why: "DNS clients wait for a peer that restarts"}}
+	}
+
+	const dnsPort = 53
+	at := PrefixMatch{Prefix: single(address)}
+	for _, protocol := range []string{ProtocolUDP, ProtocolTCP} {
+		query := PortMatch{Protocol: protocol, Number: dnsPort, Becomes: port}
+		answer := PortMatch{Protocol: protocol, Source: true, Number: port, Becomes: dnsPort}
+		input = append(input, Rule{Destination: at, Port: query, Verdict: Accept, Why: "queries reach the name server"})
+		output = append(output, Rule{Source: at, Port: answer, Verdict: Accept, Why: "its answers come from port 53"})
+	}
+	return input, output
+}
+
+// unroutableRules returns the rules that refuse a pod's connection at once if the machine has no route for it, so that the program
+// tries its next address. The kernel's own errors are limited to about one in a second. It sends those for the cluster's addresses,
+// where a reset would look like a closed port.
+func unroutableRules(cluster netip.Prefix) []Rule {
+	rules := []Rule{
+		{Established: true, Verdict: Accept, Why: "open connections stay"},
+		{Destination: PrefixMatch{Prefix: cluster}, Verdict: Accept, Why: "to the cluster"},
+	}
+	for _, link := range []string{anyPodLink, TranslatorLink} {
+		rules = append(rules, Rule{
+			In: LinkMatch{Name: link}, New: true, Port: PortMatch{Protocol: ProtocolTCP}, Unroutable: true,
+			Verdict: Reset, Why: "the machine has no route there",
+		})
+	}
+	return rules
 }

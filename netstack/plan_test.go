@@ -31,7 +31,8 @@ func samplePlans() map[string]string {
 	other := MachinePrefix(cluster, []byte{0xb, 0xb, 0xb, 0xb, 0xb, 0xb})
 	alone := Machine{Cluster: cluster, Own: own, Uplinks: []string{"eth0"}}
 	busy := Machine{
-		Cluster: cluster, Own: own, IPv4: netip.MustParsePrefix("10.63.0.0/16"),
+		NamesPort: 7953,
+		Cluster:   cluster, Own: own, IPv4: netip.MustParsePrefix("10.63.0.0/16"),
 		Uplinks: []string{"eth0", "eth1.5"}, AcceptRA: []string{"eth0"},
 		Peers: []Peer{
 			{Prefix: single(address.Next()), Via: netip.MustParseAddr("10.0.0.2"), Link: "eth1.5", Home: other},

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"starling.dev/starling/internal/base/claims"
 )
 
 // TableName is the name of our one nftables table, of family inet.
-const TableName = "starling"
+const TableName = claims.Table
 
 // Table is our nftables table. It is replaced as a whole in one transaction.
 type Table struct {
@@ -18,7 +20,7 @@ type Table struct {
 type Chain struct {
 	Name string
 	Type string // filter | nat
-	Hook string // prerouting | forward | postrouting
+	Hook string // prerouting | input | forward | output | postrouting
 	// Priority orders the chains of a hook. Lower priorities run first.
 	Priority int32
 	Rules    []Rule
@@ -37,9 +39,41 @@ type Rule struct {
 	// Forged matches only packets from a link that does not lead to their source.
 	Forged bool
 	// NoDNS matches only the ICMPv6 error that says that no program listens on port 53.
-	NoDNS   bool
-	Verdict Verdict
-	Why     string // a few words, kept as the rule's comment
+	NoDNS bool
+	// Unroutable matches only packets for another computer to which the machine has no route.
+	Unroutable bool
+	Port       PortMatch
+	Counted    bool // the kernel counts the packets that match
+	Verdict    Verdict
+	Why        string // a few words, kept as the rule's comment
+}
+
+// PortMatch compares the protocol, and a port unless its Number is 0.
+type PortMatch struct {
+	Protocol string // ProtocolTCP or ProtocolUDP; zero matches all
+	Source   bool   // compare the source port instead of the destination port
+	Number   uint16
+	// Becomes replaces that port in the packet, unless it is 0. Connection tracking and the chains before see the old one.
+	Becomes uint16
+}
+
+func (m PortMatch) words() []string {
+	switch {
+	case m == PortMatch{}:
+		return nil
+	case m.Number == 0:
+		return []string{"meta l4proto " + m.Protocol}
+	}
+
+	field := m.Protocol + " dport"
+	if m.Source {
+		field = m.Protocol + " sport"
+	}
+	words := []string{fmt.Sprint(field, " ", m.Number)}
+	if m.Becomes != 0 {
+		words = append(words, fmt.Sprint(field, " set ", m.Becomes))
+	}
+	return words
 }
 
 // LinkMatch compares the name of a packet's link. A trailing '*' matches any suffix.
@@ -62,6 +96,7 @@ const (
 	Accept     Verdict = "accept"
 	Drop       Verdict = "drop"
 	Masquerade Verdict = "masquerade"
+	Reset      Verdict = "reject with tcp reset"
 )
 
 // String prints the rule as nft(8) would.
@@ -94,6 +129,13 @@ func (r Rule) String() string {
 	}
 	if r.NoDNS {
 		words = append(words, "icmpv6 type destination-unreachable icmpv6 code port-unreachable @th,400,16 0x35")
+	}
+	words = append(words, r.Port.words()...)
+	if r.Unroutable {
+		words = append(words, "fib daddr type != local fib daddr . mark oif 0")
+	}
+	if r.Counted {
+		words = append(words, "counter")
 	}
 	return strings.Join(append(words, string(r.Verdict)), " ")
 }

@@ -8,6 +8,9 @@ type Transit struct {
 	Bridges    []Bridge // sorted by name
 }
 
+// TransitChain is the chain that drops and counts such traffic.
+const TransitChain = "transit"
+
 // Bridge is a bridge of another program.
 type Bridge struct {
 	Name string
@@ -41,10 +44,10 @@ func (t Transit) chains() []Chain {
 
 	const why = "this machine is no router; see peer up --router"
 	if t.IPv4 {
-		rules = append(rules, Rule{IPv4: true, Verdict: Drop, Why: why})
+		rules = append(rules, Rule{IPv4: true, Counted: true, Verdict: Drop, Why: why})
 	}
 	if t.IPv6 {
-		rules = append(rules, Rule{IPv6: true, Verdict: Drop, Why: why})
+		rules = append(rules, Rule{IPv6: true, Counted: true, Verdict: Drop, Why: why})
 	}
-	return []Chain{{Name: "transit", Type: "filter", Hook: "forward", Priority: 1, Rules: rules}}
+	return []Chain{{Name: TransitChain, Type: "filter", Hook: "forward", Priority: 1, Rules: rules}}
 }

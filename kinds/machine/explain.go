@@ -24,6 +24,7 @@ const (
 	LinkOneWay        = "LinkOneWay"
 	LinkWithoutUDP    = "LinkWithoutUDP"
 	LinkWithoutTunnel = "LinkWithoutTunnel"
+	LinkUnencrypted   = "LinkUnencrypted"
 )
 
 func explainer() lifecycle.Explainer {

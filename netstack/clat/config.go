@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 )
 
@@ -25,7 +26,7 @@ var (
 	DefaultPrefix = netip.MustParsePrefix("64:ff9b:1::/96")
 	// ipv4 is the range of pods' IPv4 addresses behind this machine. It is masqueraded, so every
 	// machine uses the same one.
-	ipv4 = netip.MustParsePrefix("10.62.0.0/16")
+	ipv4 = netip.MustParsePrefix(claims.TranslatorRange)
 	// nativeRange is for pods that use IPv6 themselves, leadRange for the targets of Lead, and
 	// clatRange for pods behind their CLATs. Each pod has the same offset there as in nativeRange.
 	nativeRange = netip.MustParsePrefix("10.62.0.0/18")
@@ -33,8 +34,10 @@ var (
 	clatRange   = netip.MustParsePrefix("10.62.128.0/17")
 	// own is the machine's address in the range, and translator the NAT64's, the source of its ICMP
 	// errors. They differ, because the kernel drops incoming packets from its own addresses. PickIPv4
-	// returns neither.
-	own, translator = netip.MustParseAddr("10.62.0.1"), netip.MustParseAddr("10.62.0.2")
+	// returns neither. A network that uses the same range is unlikely to have computers at them.
+	own, translator = netip.MustParseAddr("10.62.63.251"), netip.MustParseAddr("10.62.63.252")
+	// formerOwn stays on a link that an earlier release set up, until the next boot, since open connections use it.
+	formerOwn = netip.MustParseAddr("10.62.0.1")
 	// PodAddress is the IPv4 address that every pod sees as its own (RFC 7335).
 	PodAddress = netip.MustParseAddr("192.0.0.2")
 
@@ -103,4 +106,4 @@ func (p Pod) validate() error {
 }
 
 // IsOwn reports whether an address is the one that each machine has on the device of its NAT64.
-func IsOwn(a netip.Addr) bool { return a == own }
+func IsOwn(a netip.Addr) bool { return a == own || a == formerOwn }

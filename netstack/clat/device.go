@@ -23,11 +23,12 @@ import (
 // Device connects the machine's pods to the IPv4 internet. It is a task that runs until its context
 // ends.
 type Device struct {
-	cfg     Config
-	ready   chan struct{}
-	workers chan *worker // one per CPU; a link holds one while it has packets
-	errors  *limiter
-	counts  counters
+	cfg      Config
+	ready    chan struct{}
+	workers  chan *worker // one per CPU; a link holds one while it has packets
+	errors   *limiter
+	counts   counters
+	rerouted chan struct{} // capacity 1: some routes may have become unused
 	// view is the state that packets are translated with. Readers load it once per packet; writers
 	// hold mu.
 	view atomic.Pointer[view]
@@ -76,7 +77,7 @@ func New(cfg Config) (*Device, error) {
 	}
 	n := runtime.GOMAXPROCS(0)
 	d := &Device{
-		cfg: cfg, ready: make(chan struct{}), workers: make(chan *worker, n),
+		cfg: cfg, ready: make(chan struct{}), workers: make(chan *worker, n), rerouted: make(chan struct{}, 1),
 		errors: newLimiter(time.Now), pods: make(map[string]*pod),
 	}
 	for i := range n {
@@ -103,6 +104,7 @@ func (d *Device) Run(ctx context.Context) error {
 	err = d.publish()
 	d.openFast()
 	group.Go(func() error { return d.serve(machine) })
+	group.Go(func() error { return d.pruneRoutes(ctx) })
 	for _, p := range d.pods {
 		d.start(p)
 	}
@@ -279,6 +281,9 @@ func (d *Device) admit(spec Pod) (*pod, error) {
 func (d *Device) Remove(id string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.pods[id] == nil {
+		return nil
+	}
 	if err := d.remove(id); err != nil {
 		return err
 	}
@@ -315,7 +320,7 @@ func (d *Device) Addresses(id string) []netip.Addr {
 	return nil
 }
 
-// publish replaces the view with one of the current pods. The caller holds mu.
+// publish replaces the view with one of the current pods, and routes their addresses. The caller holds mu.
 func (d *Device) publish() error {
 	v := &view{machine: d.machine, behind: make(map[netip.Addr]*pod, len(d.pods))}
 	for _, p := range d.pods {
@@ -326,5 +331,5 @@ func (d *Device) publish() error {
 		return fmt.Errorf("set up NAT64 for the present pods: %w", err)
 	}
 	d.view.Store(v)
-	return nil
+	return d.addRoutes()
 }

@@ -60,7 +60,7 @@ func openMachineLink(cfg Config) (t *tun, err error) {
 	return closeOnError(t, err)
 }
 
-// setUpMachine routes the NAT64 prefix and the pods' IPv4 range to the machine's link. The kernel
+// setUpMachine sets up the machine's link, except for its routes. The kernel
 // needs the address as the source of its own ICMP errors. The table comes first, so that nothing is
 // forwarded without the firewall. Package linux turns forwarding on, after it has noted whether it was.
 func setUpMachine(cfg Config) error {
@@ -75,7 +75,6 @@ func setUpMachine(cfg Config) error {
 			{Key: "net/ipv6/conf/" + machineLink + "/addr_gen_mode", Value: "1"}, // no link-local address, and so no multicast
 		},
 		Addresses: []netstack.Address{{Link: machineLink, Prefix: netip.PrefixFrom(own, 32)}},
-		Routes:    []netstack.Route{{Prefix: cfg.Prefix, Link: machineLink}, {Prefix: ipv4, Link: machineLink}},
 	})
 }
 

@@ -37,9 +37,9 @@ func tableOf(hash string) nft.Content {
 			{Chain: "forward", Comment: "other hosts can't open connections through NAT64", Exprs: slices.Concat(out, notEstablished(), notLed(), drop)},
 			{Chain: "forward", Comment: "published pods can't open connections through NAT64", Exprs: slices.Concat(in, from(leadRange), notEstablished(), drop)},
 			{Chain: "postrouting", Comment: "pods reach IPv4 outside",
-				Exprs: slices.Concat(from(ipv4), linkIs(expr.MetaKeyOIFNAME, expr.CmpOpNeq, machineLink), []expr.Any{&expr.Masq{}})},
+				Exprs: slices.Concat(in, from(ipv4), linkIs(expr.MetaKeyOIFNAME, expr.CmpOpNeq, machineLink), []expr.Any{&expr.Masq{}})},
 			{Chain: "postrouting", Comment: "pods reach host ports of their own machine",
-				Exprs: slices.Concat(from(ipv4), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq), []expr.Any{&expr.Masq{}})},
+				Exprs: slices.Concat(in, from(ipv4), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq), []expr.Any{&expr.Masq{}})},
 		},
 	}
 }
@@ -56,7 +56,7 @@ func withTable(f func(*nft.Mirror) error) error {
 
 func setUpTable() error {
 	return withTable(func(m *nft.Mirror) error {
-		return m.Sync("NAT64 of "+ipv4.String(), tableOf)
+		return m.Sync("NAT64 of "+ipv4.String()+" on "+machineLink, tableOf)
 	})
 }
 

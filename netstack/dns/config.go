@@ -36,6 +36,8 @@ type Config struct {
 	// Address is the machine's address in the cluster. It need not exist yet. Port is 53 if 0.
 	Address netip.Addr
 	Port    uint16
+	// ListenPort is the port of the sockets, if the machine's rules lead there from Port. Optional.
+	ListenPort uint16
 	// Cluster is the cluster's prefix. The server answers clients in it, and for its reverse names.
 	Cluster netip.Prefix
 	// NAT64 is the prefix by which translated pods reach IPv4.

@@ -132,7 +132,7 @@ func (s *Server) Listen(ctx context.Context) (udp net.PacketConn, tcp net.Listen
 		})
 		return errors.Join(err, failed)
 	}}
-	at := netip.AddrPortFrom(s.cfg.Address, s.cfg.Port).String()
+	at := netip.AddrPortFrom(s.cfg.Address, cmp.Or(s.cfg.ListenPort, s.cfg.Port)).String()
 	err = linux.In(s.cfg.Machine, func() error {
 		if udp, err = lc.ListenPacket(ctx, "udp6", at); err != nil {
 			return err

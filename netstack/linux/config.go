@@ -58,6 +58,8 @@ type Config struct {
 	Forwarding string
 	// Router lets the machine forward traffic between its own networks.
 	Router bool
+	// NamesPort is the port of the name server, to which the machine leads the queries for port 53. With 0, they stay there.
+	NamesPort uint16
 	// Log is required.
 	Log *slog.Logger
 }

@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/netstack/linux/nft"
@@ -19,7 +21,7 @@ import (
 
 // Finding is a problem on the machine that breaks the network of pods.
 type Finding struct {
-	Check   string // firewall | forwarding | ipv6 | rp_filter | range | rule | networkd | uplink | conntrack | mtu | pool
+	Check   string // firewall | forwarding | ipv6 | rp_filter | range | rule | networkd | uplink | conntrack | mtu | pool | transit
 	Problem string // one sentence that says what is wrong and where
 	Remedy  string // a command or an action
 	Fix     string // shell commands that carry out the remedy, one per line; empty if it needs a person
@@ -28,6 +30,7 @@ type Finding struct {
 	CutsOff bool   // the machine's pods don't reach other machines or the world
 	Lookups bool   // a firewall drops the DNS queries of pods
 	IPv4    bool   // only IPv4 suffers, so pods still reach each other
+	Advice  bool   // it may be what the machine's owner wants
 }
 
 // String prints the finding in one line.
@@ -41,6 +44,7 @@ func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, 
 	}
 	n.mu.Lock()
 	state, err := n.observe()
+	plan := n.plan
 	n.mu.Unlock()
 	if err != nil {
 		return nil, fmt.Errorf("examine the network: %w", err)
@@ -50,7 +54,8 @@ func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, 
 	if err != nil {
 		found = append(found, Finding{Check: "uplink", Problem: err.Error(), Remedy: "check `ip link` and the machine's cabling"})
 	}
-	found = append(found, n.checkIPv6(uplinks)...)
+	found = append(found, n.checkIPv6(n.linksForIPv6(plan, state, uplinks))...)
+	found = append(found, n.checkTransit()...)
 	found = append(found, n.checkSysctls(uplinks)...)
 	found = append(found, n.checkRange(state)...)
 	found = append(found, n.checkNetworkd()...)
@@ -131,9 +136,11 @@ type expectation struct {
 }
 
 func (n *Network) checkSysctls(uplinks []string) []Finding {
-	want := []expectation{
-		{"forwarding", "net/ipv6/conf/all/forwarding", "0", "the machine does not forward IPv6, so its pods have no network", "1"},
-		{"forwarding", "net/ipv4/ip_forward", "0", "the machine does not forward IPv4, so its pods can't reach IPv4 addresses", "1"},
+	var want []expectation
+	for _, s := range claims.Sysctls() {
+		if s.Without != "" {
+			want = append(want, expectation{"forwarding", s.Key, "0", s.Without, s.Value})
+		}
 	}
 	if len(uplinks) > 1 {
 		for _, link := range uplinks {
@@ -157,6 +164,25 @@ func (n *Network) checkSysctls(uplinks []string) []Finding {
 		}
 	}
 	return found
+}
+
+// linksForIPv6 returns the links on which pods need IPv6: those to machines without a tunnel, and in mode lan the uplinks.
+// The plan may be nil.
+func (n *Network) linksForIPv6(plan *host.RoutePlan, state machineState, uplinks []string) (links []string) {
+	if n.cfg.Mode == Lan {
+		return uplinks
+	}
+	if plan == nil {
+		return nil
+	}
+
+	for _, r := range plan.Routes {
+		if !r.Tunnel && !r.Optional && r.Prefix != plan.Own {
+			links = append(links, onLink(r.Via, state, uplinks))
+		}
+	}
+	slices.Sort(links)
+	return slices.DeleteFunc(slices.Compact(links), func(link string) bool { return link == "" })
 }
 
 // checkIPv6 reports the links on which IPv6 is disabled, or that it is disabled on all. People usually disable it in a file,

@@ -65,9 +65,17 @@ var trouble = map[string]struct {
 		"sysctl -qw net.ipv4.ip_forward=0",
 		[]string{"forwarding: the machine does not forward IPv4", "sysctl -w net.ipv4.ip_forward=1"},
 	},
-	"IPv6 disabled": {
-		"sysctl -qw net.ipv6.conf.eth0.disable_ipv6=1",
-		[]string{"ipv6: IPv6 is disabled on uplink eth0", "sysctl -w net.ipv6.conf.eth0.disable_ipv6=0"},
+	"a rule for the answers of time servers": {
+		`iptables -A INPUT -p udp --sport 123 -j ACCEPT; iptables -A INPUT -j REJECT`,
+		[]string{"drops packets from other machines to TCP port 7946, packets from other machines to UDP port 7946"},
+	},
+	"the same for nftables": {
+		`nft 'table ip site { chain in { type filter hook input priority 0; policy drop; meta l4proto tcp accept; udp sport 123 accept; }; }'`,
+		[]string{"table ip site drops packets from other machines to UDP port 7946;"},
+	},
+	"a rule that can't be judged": {
+		`nft 'table ip site { chain in { type filter hook input priority 0; policy drop; meta mark 7 accept; }; }'`,
+		[]string{"drops packets from other machines to TCP port 7946", "of chain in may accept some of them, but can't be judged"},
 	},
 	"strict reverse path": {
 		`ip link add second type veth peer name x; ip link set second up; ip address add 10.2.0.1/24 dev second
@@ -116,6 +124,9 @@ func TestDoctorAcceptsFirewallsThatLetPodsThrough(t *testing.T) {
 		"input with all that is needed": `table inet site { set peers { type ipv4_addr; elements = { 192.0.2.7 }; }; chain in { type filter hook input priority 0; policy drop;
 			ct state vmap { established : accept, related : accept }; tcp dport { 7940-7946, 7947 } accept; ip saddr @peers udp dport 7946 accept;
 			icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept; iifname "slp*" meta l4proto { tcp, udp } th dport 53 accept; }; }`,
+		"input with flags, limits and hop limits": `table inet site { chain in { type filter hook input priority 0; policy drop;
+			fib daddr type local tcp flags syn / fin,syn,rst,ack limit rate 50/second accept; udp sport 1024-65535 accept;
+			icmpv6 type nd-neighbor-solicit ip6 hoplimit 255 accept; }; }`,
 		"a bridge's": `table bridge site { chain fw { type filter hook forward priority 0; policy drop; }; }`,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,28 +6,49 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink"
 
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
+	"starling.dev/starling/netstack/linux/nft"
 )
 
 // The settings that make a machine forward packets, which pods need.
-const forwarding4, forwarding6 = "net/ipv4/ip_forward", "net/ipv6/conf/all/forwarding"
+const forwarding4, forwarding6 = claims.Forwarding4, claims.Forwarding6
 
 // acceptRedirects is a setting that the kernel overwrites whenever forwarding4 changes.
 const acceptRedirects = "net/ipv4/conf/all/accept_redirects"
 
-// saveForwarding stores the original settings before the first apply since boot.
+// saveForwarding stores the settings that the machine would have without a peer: those before the first apply since boot, or
+// "off" once something else has turned forwarding off.
 func (n *Network) saveForwarding() error {
-	if _, err := os.Stat(n.cfg.Forwarding); err == nil || n.cfg.Forwarding == "" {
+	if n.cfg.Forwarding == "" {
 		return nil
 	}
-	raw, err := json.Marshal(n.host.sysctls([]string{forwarding4, forwarding6}))
+	saved, err := n.savedForwarding()
+	if err != nil {
+		return err
+	}
+
+	original := n.host.sysctls([]string{forwarding4, forwarding6})
+	for key, value := range saved {
+		if original[key] != "0" {
+			original[key] = value
+		}
+	}
+	if maps.Equal(original, saved) {
+		return nil
+	}
+
+	raw, err := json.Marshal(original)
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(n.cfg.Forwarding), 0o755)
 	}
@@ -70,6 +91,35 @@ func (n *Network) transit(uplinks []string) (netstack.Transit, error) {
 		return netstack.Transit{}, fmt.Errorf("list links: %w", err)
 	}
 	return netstack.Transit{IPv4: before[forwarding4] == "0", IPv6: before[forwarding6] == "0", Bridges: bridges(links, uplinks)}, nil
+}
+
+// checkTransit reports the packets that the machine did not forward between its own networks. Any computer on the LAN can
+// send some, so this is only advice.
+func (n *Network) checkTransit() []Finding {
+	conn, err := nft.Open(n.host.fd)
+	if err != nil {
+		return nil // the check of the firewall reports that
+	}
+	table := &nftables.Table{Name: netstack.TableName, Family: nftables.TableFamilyINet}
+	rules, _ := conn.GetRules(table, &nftables.Chain{Name: netstack.TransitChain}) // a router has no such chain
+
+	var dropped uint64
+	for _, rule := range rules {
+		for _, e := range rule.Exprs {
+			if counter, ok := e.(*expr.Counter); ok {
+				dropped += counter.Packets
+			}
+		}
+	}
+	if dropped == 0 {
+		return nil
+	}
+	return []Finding{{
+		Check: "transit", Advice: true,
+		Problem: fmt.Sprintf("the peer drops packets between the machine's own networks, %d so far, since it was the peer that "+
+			"turned forwarding on", dropped),
+		Remedy: "if the machine is a VPN gateway or a router, add --router to the flags of `peer install`",
+	}}
 }
 
 // bridges returns the bridges among the links, sorted by name.

@@ -94,6 +94,26 @@ func SetLink(plan netstack.Plan) error {
 	return s.syncRoutes(routes, plan.Routes, byName)
 }
 
+// PruneRoutes removes our routes from the one link of a plan, except those that the plan has. It works in the calling thread's namespace.
+func PruneRoutes(plan netstack.Plan) error {
+	s, err := here()
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	link, err := s.needLink(plan.Links[0].Name)
+	if err != nil {
+		return err
+	}
+
+	names := map[int]*netlink.LinkAttrs{link.Attrs().Index: link.Attrs()}
+	routes, err := s.ourRoutes(link.Attrs().Index, names)
+	if err != nil {
+		return err
+	}
+	return s.syncRoutes(routes, plan.Routes, indexes(names))
+}
+
 // DeleteLink deletes a link of the calling thread's namespace, if it exists.
 func DeleteLink(name string) error {
 	s, err := here()

@@ -67,10 +67,8 @@ func (n *Network) applyMachineLocked(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if n.mtu == 0 {
-		if err := n.saveForwarding(); err != nil {
-			return err
-		}
+	if err := n.saveForwarding(); err != nil {
+		return err
 	}
 	state, err := n.observe()
 	if err != nil {
@@ -169,7 +167,7 @@ func keepRoutes(want, have []netstack.Route) []netstack.Route {
 // planMachineLocked collects the input of the machine's plan. Its first error names the machines
 // that no link leads to.
 func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unreached, err error) {
-	m = netstack.Machine{Cluster: n.cfg.Cluster, Own: n.cfg.Own, IPv4: podIPv4}
+	m = netstack.Machine{Cluster: n.cfg.Cluster, Own: n.cfg.Own, IPv4: podIPv4, NamesPort: n.cfg.NamesPort}
 	if m.Uplinks, err = n.uplinks(state.links, state.defaults); err != nil && !errors.Is(err, errNoUplink) {
 		return m, nil, err
 	}
@@ -178,8 +176,9 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 			return m, nil, err
 		}
 	}
+	lacksIPv6 := n.host.cachedIPv6Check()
 	if n.plan != nil {
-		m.Peers, unreached = findPeers(*n.plan, state, m.Uplinks, n.host.isIPv6Disabled)
+		m.Peers, unreached = findPeers(*n.plan, state, m.Uplinks, lacksIPv6)
 	}
 	for _, p := range m.Peers {
 		if !slices.Contains(m.Uplinks, p.Link) {
@@ -191,6 +190,7 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 			m.Uplinks = append(m.Uplinks, r.Link)
 		}
 	}
+	m.WithoutIPv6 = slices.DeleteFunc(slices.Clone(m.Uplinks), func(link string) bool { return !lacksIPv6(link) })
 	m.AcceptRA = n.acceptRA(state.links, m.Uplinks)
 	m.Transit, err = n.transit(m.Uplinks)
 	return m, unreached, err
@@ -222,12 +222,17 @@ func findPeers(plan host.RoutePlan, state machineState, uplinks []string, lacksI
 		link := onLink(r.Via, state, uplinks)
 		home := homes[r.Machine]
 		isReachable := link != "" && (r.Via.Is6() || home.IsValid())
-		if r.Optional && (!isReachable || netstack.IsOurLink(link) || (!slices.Contains(uplinks, link) && lacksIPv6(link))) {
+		if r.Optional && (!isReachable || netstack.IsOurLink(link) || lacksIPv6(link)) {
 			continue
 		}
 		if !isReachable {
 			errs = append(errs, fmt.Errorf("route %s: machine %s at %s is not on a link of this machine, and there is no tunnel to it: "+
 				"turn WireGuard on for both with `peer machine wireguard NAME on`, or connect both to the same network", r.Prefix, r.Machine, r.Via))
+			continue
+		}
+		if lacksIPv6(link) {
+			errs = append(errs, fmt.Errorf("route %s: IPv6 is disabled on link %s, and there is no tunnel to machine %s: "+
+				"turn WireGuard on for both with `peer machine wireguard NAME on`, or see `peer doctor`", r.Prefix, link, r.Machine))
 			continue
 		}
 		peers = append(peers, netstack.Peer{Prefix: r.Prefix, Via: r.Via.Unmap(), Link: link, Home: home})
@@ -261,8 +266,7 @@ func onLink(via netip.Addr, state machineState, uplinks []string) string {
 // acceptRA returns the links that would stop accepting router advertisements when the machine
 // forwards. Before it forwards, these are all links that accept them now; afterwards, only uplinks.
 func (n *Network) acceptRA(links map[int]*netlink.LinkAttrs, uplinks []string) []string {
-	const forwarding = "net/ipv6/conf/all/forwarding"
-	keys := []string{forwarding}
+	keys := []string{forwarding6}
 	key := func(link string) string { return "net/ipv6/conf/" + link + "/accept_ra" }
 	for _, l := range links {
 		keys = append(keys, key(l.Name))
@@ -273,7 +277,7 @@ func (n *Network) acceptRA(links map[int]*netlink.LinkAttrs, uplinks []string) [
 		if l.Flags&net.FlagLoopback != 0 || netstack.IsOurLink(l.Name) {
 			continue
 		}
-		if now[key(l.Name)] == "1" && (now[forwarding] == "0" || slices.Contains(uplinks, l.Name)) {
+		if now[key(l.Name)] == "1" && (now[forwarding6] == "0" || slices.Contains(uplinks, l.Name)) {
 			keep = append(keep, l.Name)
 		}
 	}

@@ -90,14 +90,24 @@ func narrowPath(r host.Route, largest, mtu int) Finding {
 		Problem: fmt.Sprintf("the path to %s drops pods' packets of %d bytes without notice, so connections hang", r.Machine, mtu),
 		Remedy:  fmt.Sprintf("raise the MTU of the network between the machines: it doesn't even carry %d bytes", minimumMTU),
 	}
+	largest += overheadOf(r)
 	if largest >= minimumMTU {
-		if r.Tunnel {
-			largest += netstack.TunnelOverhead
-		}
 		f.Remedy = fmt.Sprintf("set the MTU of the link to %s (`ip route get %[1]s` names it) to %d in the network settings of both machines",
 			r.Via, largest)
 	}
 	return f
+}
+
+// overheadOf returns the number of bytes that a route adds to a packet on the wire.
+func overheadOf(r host.Route) int {
+	const ipv4Saves = 20
+	switch {
+	case !r.Tunnel:
+		return 0
+	case r.Via.Unmap().Is4():
+		return netstack.TunnelOverhead - ipv4Saves
+	}
+	return netstack.TunnelOverhead
 }
 
 // largestPacket returns about the largest size up to mtu at which an address answers, or 0 if it doesn't answer at all.
@@ -122,7 +132,7 @@ func (n *Network) largestPacket(to netip.Addr, mtu int) (int, error) {
 	}
 
 	sizes := []int{mtu}
-	for size := min(mtu, defaultMTU) - 1; size >= minimumMTU; size-- {
+	for size := min(mtu, defaultMTU) - 1; size >= minimumMTU-netstack.TunnelOverhead; size-- {
 		if size%20 == 0 {
 			sizes = append(sizes, size)
 		}

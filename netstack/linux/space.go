@@ -92,6 +92,17 @@ func (s *space) isIPv6Disabled(link string) bool {
 	return s.sysctls([]string{key})[key] == "1"
 }
 
+// cachedIPv6Check returns a function like isIPv6Disabled that reads the setting of each link once.
+func (s *space) cachedIPv6Check() func(link string) bool {
+	known := map[string]bool{}
+	return func(link string) bool {
+		if _, ok := known[link]; !ok {
+			known[link] = s.isIPv6Disabled(link)
+		}
+		return known[link]
+	}
+}
+
 // hasIPv6 reports whether the kernel supports IPv6.
 func (s *space) hasIPv6() bool {
 	key := disableIPv6("all")

@@ -2,9 +2,11 @@ package linux
 
 import (
 	"bytes"
+	"encoding/binary"
 	"strings"
 
 	"github.com/google/nftables"
+	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
@@ -32,7 +34,7 @@ func compile(t *netstack.Table) nft.Compile {
 	return func(hash string) (content nft.Content) {
 		table, policy := &nftables.Table{Name: netstack.TableName, Family: nftables.TableFamilyINet}, nftables.ChainPolicyAccept
 		hooks := map[string]*nftables.ChainHook{
-			"prerouting": nftables.ChainHookPrerouting, "forward": nftables.ChainHookForward,
+			"prerouting": nftables.ChainHookPrerouting, "input": nftables.ChainHookInput, "forward": nftables.ChainHookForward,
 			"output": nftables.ChainHookOutput, "postrouting": nftables.ChainHookPostrouting,
 		}
 		for _, c := range t.Chains {
@@ -83,13 +85,53 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Len: 2}, &expr.Cmp{Register: 1, Data: []byte{1, 4}},
 			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: port, Len: 2}, &expr.Cmp{Register: 1, Data: []byte{0, 53}})
 	}
+	e = append(e, portIs(r.Port)...)
+	if r.Unroutable { // the second lookup finds no link for the machine's own addresses either
+		e = append(e, &expr.Fib{Register: 1, ResultADDRTYPE: true, FlagDADDR: true},
+			&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: binaryutil.NativeEndian.PutUint32(unix.RTN_LOCAL)},
+			&expr.Fib{Register: 1, ResultOIF: true, FlagDADDR: true, FlagMARK: true},
+			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: make([]byte, 4)})
+	}
+	if r.Counted {
+		e = append(e, &expr.Counter{})
+	}
 	switch r.Verdict {
 	case netstack.Masquerade:
 		return append(e, &expr.Masq{})
+	case netstack.Reset:
+		return append(e, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})
 	case netstack.Accept:
 		return append(e, &expr.Verdict{Kind: expr.VerdictAccept})
 	}
 	return append(e, &expr.Verdict{Kind: expr.VerdictDrop})
+}
+
+// portIs compares the protocol and a port, and may replace the port.
+func portIs(m netstack.PortMatch) []expr.Any {
+	if m == (netstack.PortMatch{}) {
+		return nil
+	}
+	const tcpChecksum, udpChecksum = 16, 6 // offsets in the headers
+	e, checksum := nft.Protocol(unix.IPPROTO_TCP), uint32(tcpChecksum)
+	if m.Protocol == netstack.ProtocolUDP {
+		e, checksum = nft.Protocol(unix.IPPROTO_UDP), udpChecksum
+	}
+
+	offset := uint32(nft.Port)
+	if m.Source {
+		offset = 0
+	}
+	if m.Number != 0 {
+		e = append(e, &expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: offset, Len: 2},
+			&expr.Cmp{Register: 1, Data: binary.BigEndian.AppendUint16(nil, m.Number)})
+	}
+	if m.Becomes != 0 {
+		e = append(e, &expr.Immediate{Register: 1, Data: binary.BigEndian.AppendUint16(nil, m.Becomes)}, &expr.Payload{
+			OperationType: expr.PayloadWrite, SourceRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: offset, Len: 2,
+			CsumType: expr.CsumTypeInet, CsumOffset: checksum,
+		})
+	}
+	return e
 }
 
 func cmpOp(not bool) expr.CmpOp {

@@ -25,9 +25,9 @@ const (
 	repairPause = time.Second
 )
 
-// routingGroups selects the notifications about links, addresses and routes.
+// routingGroups selects the notifications about links, addresses, routes, and settings such as forwarding.
 const routingGroups = 1<<(unix.RTNLGRP_LINK-1) | 1<<(unix.RTNLGRP_IPV4_IFADDR-1) | 1<<(unix.RTNLGRP_IPV6_IFADDR-1) |
-	1<<(unix.RTNLGRP_IPV4_ROUTE-1) | 1<<(unix.RTNLGRP_IPV6_ROUTE-1)
+	1<<(unix.RTNLGRP_IPV4_ROUTE-1) | 1<<(unix.RTNLGRP_IPV6_ROUTE-1) | 1<<(unix.RTNLGRP_IPV4_NETCONF-1) | 1<<(unix.RTNLGRP_IPV6_NETCONF-1)
 
 // Run repairs our objects when the kernel reports a change, until ctx ends. It is idle otherwise.
 func (n *Network) Run(ctx context.Context) error {
@@ -145,8 +145,17 @@ func concerns(kind uint16, payload []byte) bool {
 		}
 		isDefault := payload[1] == 0
 		return isDefault || (kind == unix.RTM_DELROUTE && payload[5] == netstack.RouteProtocol)
+	case unix.RTM_NEWNETCONF, unix.RTM_DELNETCONF:
+		return isAboutAllLinks(payload)
 	}
 	return !isLease(kind, payload)
+}
+
+// isAboutAllLinks reports whether a message about settings is about those of the whole machine. Each pod's link has its own.
+func isAboutAllLinks(payload []byte) bool {
+	const header, indexAttribute, allLinks = 4, 1, -1 // struct netconfmsg, NETCONFA_IFINDEX, NETCONFA_IFINDEX_ALL
+	index := attribute(payload[min(header, len(payload)):], indexAttribute)
+	return len(index) == 4 && int32(binary.NativeEndian.Uint32(index)) == allLinks
 }
 
 // isLease reports whether a message is about the renewal of a Holder's address: a single address

@@ -8,18 +8,18 @@ import (
 
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 )
 
 // DefaultPort is WireGuard's usual UDP port.
-const DefaultPort = 51820
+const DefaultPort = claims.TunnelPort
 
 // Sizes in bytes.
 const (
-	overhead     = netstack.TunnelOverhead
-	minMTU       = 1280 // RFC 8200
-	underlayGood = minMTU + overhead
-	loopbackMTU  = 65536
+	overhead    = netstack.TunnelOverhead
+	minMTU      = 1280 // RFC 8200
+	loopbackMTU = 65536
 )
 
 // keepalive is the interval of packets on an idle tunnel, so that NATs keep its entry and both ends
@@ -55,6 +55,8 @@ type Config struct {
 	Link string
 	// Port is the UDP port that the device listens on; DefaultPort if 0.
 	Port uint16
+	// Spare lists the ports to try, in order, if another program has Port.
+	Spare []uint16
 	// Private is the machine's private key. Required.
 	Private Key
 	// Underlay returns the MTU of the links below the tunnels, for a device that has no route to a peer. Required.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -20,15 +21,17 @@ type Device struct {
 	cfg      Config
 	now      func() time.Time
 	steering *steering
+	port     atomic.Uint32 // one of those in cfg; changed only with mu held
 
-	mu       sync.Mutex // guards the fields below
-	backend  backend    // nil while the device is off
-	mode     Mode
-	mtu      int
-	underlay int // the MTU of the machine's links
-	wanted   map[Key]Peer
-	heard    map[Key]hearing
-	sample   sample // the latest reading of all tunnels; zero after a change of the peers
+	mu          sync.Mutex // guards the fields below
+	backend     backend    // nil while the device is off
+	mode        Mode
+	unavailable error // why the device is off in mode Auto
+	mtu         int
+	underlay    int // the MTU of the machine's links
+	wanted      map[Key]Peer
+	heard       map[Key]hearing
+	sample      sample // the latest reading of all tunnels; zero after a change of the peers
 }
 
 // backend is one kind of device. Its methods are called in the machine's namespace.
@@ -53,6 +56,7 @@ func New(cfg Config) (*Device, error) {
 	}
 	d := &Device{cfg: cfg, now: time.Now, wanted: map[Key]Peer{}, heard: map[Key]hearing{}}
 	d.steering = newSteering(d)
+	d.port.Store(uint32(cfg.Port))
 	return d, nil
 }
 
@@ -92,32 +96,27 @@ func (d *Device) close() error {
 // Mode says whether a machine has a device.
 type Mode int
 
-// The modes. Auto is On if the kernel has WireGuard, the MTU is large enough and the port is free,
-// and otherwise Off.
+// The modes. Auto is On if the kernel has WireGuard and one of the ports is free, and otherwise Off.
 const (
 	Auto Mode = iota
 	On
 	Off
 )
 
-var errSmallMTU = fmt.Errorf("tunnels need %d: increase it", underlayGood)
-
 // Ensure creates or deletes the device, and returns the facts that other machines need. They are
 // zero if the device is off. Ensure is idempotent.
 func (d *Device) Ensure(mode Mode) (facts Facts, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mode = mode
+	d.mode, d.unavailable = mode, nil
 	err = d.within(func() error {
 		if mode == Off {
 			return d.off()
 		}
-		err := d.on()
-		if errors.Is(err, unix.EADDRINUSE) {
-			err = fmt.Errorf("UDP port %d is in use; find the program with `ss -lnup 'sport = :%[1]d'`: %w", d.cfg.Port, err)
-		}
-		if mode == Auto && (errors.Is(err, errNoKernel) || errors.Is(err, errSmallMTU) || errors.Is(err, unix.EADDRINUSE)) {
+		err := d.onFreePort()
+		if mode == Auto && (errors.Is(err, errNoKernel) || errors.Is(err, unix.EADDRINUSE)) {
 			d.cfg.Log.Warn("WireGuard is off, so the pods' traffic is not encrypted", "reason", err)
+			d.unavailable = err
 			return d.off()
 		}
 		if err == nil {
@@ -130,6 +129,39 @@ func (d *Device) Ensure(mode Mode) (facts Facts, err error) {
 	}
 	return facts, nil
 }
+
+// Unavailable returns why the device is off although its mode is [Auto], or nil.
+func (d *Device) Unavailable() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.unavailable
+}
+
+// onFreePort is like on, but goes through the spare ports while the port is in use. The caller holds mu.
+func (d *Device) onFreePort() error {
+	err := d.on()
+	for _, port := range d.cfg.Spare {
+		if !errors.Is(err, unix.EADDRINUSE) {
+			break
+		}
+		if b := d.backend; b != nil { // the kernel binds the port only when the link comes up
+			d.backend = nil
+			if err := b.remove(); err != nil {
+				return err
+			}
+		}
+		d.port.Store(uint32(port))
+		err = d.on()
+	}
+
+	if errors.Is(err, unix.EADDRINUSE) {
+		d.port.Store(uint32(d.cfg.Port))
+		return fmt.Errorf("UDP port %d is in use; find the program with `ss -lnup 'sport = :%[1]d'`: %w", d.cfg.Port, err)
+	}
+	return err
+}
+
+func (d *Device) listenPort() uint16 { return uint16(d.port.Load()) }
 
 func (d *Device) within(f func() error) error { return linux.In(d.cfg.Machine, f) }
 
@@ -155,10 +187,7 @@ func (d *Device) on() error {
 	if err != nil {
 		return fmt.Errorf("find the MTU of the links that tunnels go over: %w", err)
 	}
-	if underlay < underlayGood {
-		return fmt.Errorf("the machine's links have an MTU of %d, but %w", underlay, errSmallMTU)
-	}
-	d.underlay, d.mtu = underlay, underlay-overhead
+	d.underlay, d.mtu = underlay, max(underlay-overhead, minMTU)
 	if d.backend == nil {
 		if err := d.open(); err != nil {
 			return err
@@ -209,16 +238,16 @@ func (d *Device) open() error {
 		b, err = openKernel(d.cfg.Link)
 	}
 	if errors.Is(err, errNoKernel) && d.mode == On {
-		b, err = openProcess(d.cfg, d.mtu)
+		b, err = openProcess(d.cfg, d.listenPort(), d.mtu)
 	}
 	if err != nil {
 		return err
 	}
-	if err := b.configure(d.cfg.Private, d.cfg.Port, plan(nil, nil, d.wanted, d.now())); err != nil {
+	if err := b.configure(d.cfg.Private, d.listenPort(), plan(nil, nil, d.wanted, d.now())); err != nil {
 		return errors.Join(err, b.close())
 	}
 	d.backend = b
-	d.cfg.Log.Info("WireGuard is set up", "device", b.kind(), "link", d.cfg.Link, "port", d.cfg.Port, "mtu", d.mtu)
+	d.cfg.Log.Info("WireGuard is set up", "device", b.kind(), "link", d.cfg.Link, "port", d.listenPort(), "mtu", d.mtu)
 	return nil
 }
 
@@ -233,7 +262,7 @@ func (d *Device) Facts() (facts Facts, on bool) {
 }
 
 func (d *Device) facts() Facts {
-	return Facts{Public: d.cfg.Private.PublicKey(), Port: d.cfg.Port, Kind: d.backend.kind(), MTU: d.mtu}
+	return Facts{Public: d.cfg.Private.PublicKey(), Port: d.listenPort(), Kind: d.backend.kind(), MTU: d.mtu}
 }
 
 // Purge deletes the device that a process has left on this machine.
@@ -289,7 +318,7 @@ func (d *Device) setPeers(peers []Peer) (added []string, err error) {
 		if err != nil {
 			return err
 		}
-		if err := d.backend.configure(d.cfg.Private, d.cfg.Port, plan(have, d.wanted, wanted, d.now())); err != nil {
+		if err := d.backend.configure(d.cfg.Private, d.listenPort(), plan(have, d.wanted, wanted, d.now())); err != nil {
 			return err
 		}
 		return d.fitLink()

@@ -226,28 +226,55 @@ func TestDeviceRegainsItsPort(t *testing.T) {
 	}
 }
 
+// The kernel fragments the tunnel's packets, as under Tailscale.
 func TestSmallUnderlay(t *testing.T) {
-	a, _ := pair(t)
-	d, err := New(Config{Private: a.private, Underlay: func() (int, error) { return 1300, nil }, Log: a.device.cfg.Log})
-	check(t, err)
-	if _, err := d.Ensure(On); err == nil || !strings.Contains(err.Error(), "MTU of 1300, but tunnels need 1360") {
-		t.Errorf("%v", err)
+	a, b := pair(t)
+	for _, m := range []*machine{a, b} {
+		run(t, m.path, "ip link set lan mtu 1280")
+		m.device.cfg.Underlay = func() (int, error) { return 1280, nil }
+		if facts, err := m.device.Ensure(On); err != nil || facts.MTU != 1280 {
+			t.Fatalf("%+v, %v", facts, err)
+		}
 	}
+	a.meet(b)
+	b.meet(a)
+	until(t, "a reaches b", func() bool { return a.reaches(b) })
+
+	// A burst of full packets tempts the device to send them as one.
+	until(t, "a burst arrives", func() bool {
+		_, err := try(a.path, fmt.Sprintf("ping -6 -c 20 -l 20 -W 5 -s 1232 %s | grep ' 20 received'", b.inside))
+		return err == nil
+	})
+}
+
+func TestATakenPortIsReplacedByASpareOne(t *testing.T) {
+	a, _ := pair(t)
+	cfg := a.device.cfg
+	cfg.Link, cfg.Spare = "other", []uint16{DefaultPort, 7948, 7949}
+	d, err := New(cfg)
+	check(t, err)
+	for range 2 {
+		if facts, err := d.Ensure(On); err != nil || facts.Port != 7948 {
+			t.Errorf("got %+v, %v; want port 7948", facts, err)
+		}
+	}
+	run(t, a.path, "ss -Hlnu 'sport = :7948' | grep .")
+	_, err = d.Ensure(Off)
+	check(t, err)
 }
 
 func TestAutoIsOffWhereTunnelsCannotWork(t *testing.T) {
 	a, _ := pair(t)
 	for name, c := range map[string]struct {
 		port      uint16
-		mtu       int
 		inProcess bool
-	}{"port in use": {DefaultPort, 1500, false}, "small MTU": {1, 1300, false}, "not in the kernel": {1, 1500, true}} {
+	}{"port in use": {DefaultPort, false}, "not in the kernel": {1, true}} {
 		cfg := a.device.cfg
-		cfg.Link, cfg.Port, cfg.InProcess, cfg.Underlay = "other", c.port, c.inProcess, func() (int, error) { return c.mtu, nil }
+		cfg.Link, cfg.Port, cfg.InProcess = "other", c.port, c.inProcess
 		d, err := New(cfg)
 		check(t, err)
-		if facts, err := d.Ensure(Auto); err != nil || facts != (Facts{}) {
-			t.Errorf("%s: %+v, %v", name, facts, err)
+		if facts, err := d.Ensure(Auto); err != nil || facts != (Facts{}) || d.Unavailable() == nil {
+			t.Errorf("%s: %+v, %v; the reason is %v", name, facts, err, d.Unavailable())
 		}
 		run(t, a.path, "! ip link show other")
 	}

@@ -25,7 +25,7 @@ type process struct {
 }
 
 // openProcess creates the device. It ends with the process.
-func openProcess(cfg Config, mtu int) (backend, error) {
+func openProcess(cfg Config, port uint16, mtu int) (backend, error) {
 	link, err := tun.CreateTUN(cfg.Link, mtu)
 	if errors.Is(err, unix.EBUSY) {
 		return nil, fmt.Errorf("make link %s: another process holds it: %w", cfg.Link, err)
@@ -33,7 +33,7 @@ func openProcess(cfg Config, mtu int) (backend, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make link %s: %w", cfg.Link, err)
 	}
-	p := &process{cfg.Link, device.NewDevice(link, inSpace{conn.NewDefaultBind(), cfg.Machine, cfg.Port}, &device.Logger{
+	p := &process{cfg.Link, device.NewDevice(link, inSpace{conn.NewDefaultBind(), cfg.Machine, port}, &device.Logger{
 		Verbosef: device.DiscardLogf,
 		Errorf:   func(format string, args ...any) { cfg.Log.Debug("wireguard-go: " + fmt.Sprintf(format, args...)) },
 	})}

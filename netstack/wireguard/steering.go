@@ -151,7 +151,7 @@ func (s *steering) openForwarder(w *watch, peer Peer) (*udpstream.Forwarder, err
 	}
 
 	cfg := udpstream.Config{
-		Port: s.device.cfg.Port, Preferred: s.device.goesFirst(peer), Log: s.device.cfg.Log.With("machine", w.machine),
+		Port: s.device.listenPort(), Preferred: s.device.goesFirst(peer), Log: s.device.cfg.Log.With("machine", w.machine),
 		Dial: func(ctx context.Context) (udpstream.Conn, error) {
 			conn, carrier, err := w.paths.Dial(ctx, w.machine)
 			return udpstream.Conn{Conn: conn, Carrier: carrier}, err

@@ -25,9 +25,10 @@ import (
 
 // Keys in the store's private key space that belong to the daemon.
 const (
-	keyGenesis = "daemon/genesis"
-	keyHome    = "daemon/home"
-	keyTunnels = "daemon/wireguard" // the WireGuard device's private key
+	keyGenesis    = "daemon/genesis"
+	keyHome       = "daemon/home"
+	keyTunnels    = "daemon/wireguard"      // the WireGuard device's private key
+	keyTunnelPort = "daemon/wireguard-port" // its last port, in two bytes; missing if that was the usual one
 )
 
 // Home is an open data directory: the store, the machine's key, and the cluster that it belongs to.

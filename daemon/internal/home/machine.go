@@ -2,13 +2,16 @@ package home
 
 import (
 	"crypto/ed25519"
+	"encoding/binary"
 	"net/netip"
 	"reflect"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
 )
@@ -66,6 +69,27 @@ func (h *Home) SetWireGuard(on *bool) error {
 	}
 	h.facts.WireGuard = on
 	return h.save()
+}
+
+// TunnelPorts returns the ports that the WireGuard device may take, in order. The last one that it had comes first: firewalls
+// are open for it, and the program that had the usual port may start later this time.
+func (h *Home) TunnelPorts() ([]uint16, error) {
+	raw, err := h.Store.Get(keyTunnelPort)
+	last := uint16(claims.TunnelPort)
+	if len(raw) == 2 {
+		last = binary.BigEndian.Uint16(raw)
+	}
+	others := slices.DeleteFunc(claims.Tunnel().Choices(), func(port uint16) bool { return port == last })
+	return append([]uint16{last}, others...), err
+}
+
+// SetTunnelPort stores the port of the WireGuard device.
+func (h *Home) SetTunnelPort(port uint16) error {
+	ports, err := h.TunnelPorts()
+	if err != nil || ports[0] == port {
+		return err
+	}
+	return h.Store.Commit(crdt.Commit{Local: []crdt.LocalWrite{{Key: keyTunnelPort, Value: binary.BigEndian.AppendUint16(nil, port)}}})
 }
 
 // TunnelKey reads the device's private key, or creates one.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/netstack/wireguard"
@@ -15,6 +16,8 @@ type Switch struct {
 	Told   *bool  // the stored setting, for a machine whose spec has none
 	LAN    bool   // pods have addresses of the LAN, which tunnels don't carry
 	Proof  string // that this machine has the device's key
+	// KeepPort stores the device's port for the next start.
+	KeepPort func(uint16) error
 }
 
 // Ensure implements host.Tunnels.
@@ -32,6 +35,9 @@ func (t Switch) Ensure(_ context.Context, on *bool) (end host.TunnelEnd, err err
 	facts, err := t.Device.Ensure(mode)
 	if err != nil || facts == (wireguard.Facts{}) {
 		return end, err
+	}
+	if err := t.KeepPort(facts.Port); err != nil {
+		return end, fmt.Errorf("store the port of WireGuard: %w", err)
 	}
 	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU, Proof: t.Proof}, nil
 }

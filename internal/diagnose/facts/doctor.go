@@ -8,9 +8,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/apparmor"
 	"starling.dev/starling/internal/machine/memory"
+	"starling.dev/starling/internal/machine/standby"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
@@ -23,12 +25,13 @@ type Doctor struct {
 	Links    *Links
 	Proxy    Proxy
 	AppArmor *apparmor.Loader
+	Names    *standby.Primary
 }
 
 func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 	list, err := d.Kernel.Doctor(ctx, d.Ports.list())
 	out := slices.Concat(d.Links.cloneFindings(), d.Links.withdrawalFindings(),
-		networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot)))
+		networkFindings(list), namesFindings(d.Names.Failure()), cgroupFindings(os.DirFS(memory.CgroupRoot)))
 	for _, f := range list {
 		if f.Sites {
 			out = append(out, finding.Finding{
@@ -47,15 +50,29 @@ func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 func networkFindings(list []linux.Finding) (out []finding.Finding) {
 	for _, f := range list {
 		severity := finding.Warning
-		if f.CutsOff {
+		switch {
+		case f.CutsOff:
 			severity = finding.Critical
+		case f.Advice:
+			severity = finding.Notice
 		}
 		out = append(out, finding.Finding{
-			Details: finding.Details{Check: f.Check, OtherEnd: f.Other}, Severity: severity, Explains: symptomsOf(f),
+			Details: finding.Details{Check: f.Check, OtherEnd: f.Other, Advice: f.Advice}, Severity: severity, Explains: symptomsOf(f),
 			Sentence: f.Problem, Remedy: finding.Remedy{Text: f.Remedy, Fix: f.Fix},
 		})
 	}
 	return out
+}
+
+// namesFindings reports a name server that has no sockets.
+func namesFindings(failed error) []finding.Finding {
+	if failed == nil {
+		return nil
+	}
+	return []finding.Finding{{
+		Details: finding.Details{Check: "port"}, Severity: finding.Critical, Explains: finding.Failing,
+		Sentence: "pods resolve no names: " + failed.Error(), Remedy: finding.Advise("Another program may have the port; %s.", findHolder(claims.NamesPort)),
+	}}
 }
 
 // symptomsOf returns the symptoms that a fault of the network causes at pods.

@@ -14,12 +14,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/memory"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
-	"starling.dev/starling/netstack/wireguard"
 )
 
 // DataDir describes the data directory of a peer that does not run.
@@ -32,10 +31,10 @@ type DataDir struct {
 // Examine reports problems on this machine that would keep a peer from working. It is used when no peer runs.
 func Examine(ctx context.Context, data DataDir) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{View: &apiv1.View{Machine: "this machine"}}
-	tunnels := firewall.Port{Protocol: "udp", Number: wireguard.DefaultPort, Address: netip.IPv4Unspecified()}
-	list, err := linux.Examine(ctx, append(peerPorts(gossip.DefaultGossipPort, gossip.DefaultStreamPort, tunnels.Address), tunnels))
+	open, taken := examinePorts()
+	list, err := linux.Examine(ctx, open)
 	out.Findings = observe.Report(observe.ForDoctor(append(networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot))...)))
-	out.Findings = append(out.Findings, takenPorts(peerPorts(gossip.DefaultGossipPort, gossip.DefaultStreamPort, netip.IPv6Unspecified()))...)
+	out.Findings = append(out.Findings, taken...)
 	if data.Lacks != "" {
 		out.Findings = append(out.Findings, &apiv1.Finding{
 			What: "disk", Rule: "the disk of " + data.Path + " has almost no free " + data.Lacks, Remedy: "free some space there",
@@ -44,36 +43,50 @@ func Examine(ctx context.Context, data DataDir) (*apiv1.DoctorResponse, error) {
 	if data.Cloned != nil {
 		out.Findings = append(out.Findings, &apiv1.Finding{What: "clone", Rule: data.Cloned.Error(), Remedy: "choose one of the two computers"})
 	}
-	if kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease"); tooOld(string(kernel)) {
-		out.Findings = append(out.Findings, &apiv1.Finding{What: "kernel", Rule: "Linux " + strings.TrimSpace(string(kernel)) + " is older than 6.1", Remedy: "install a newer kernel"})
+	if kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease"); claims.IsTooOld(string(kernel)) {
+		out.Findings = append(out.Findings, &apiv1.Finding{
+			What: "kernel", Rule: "Linux " + strings.TrimSpace(string(kernel)) + " is older than " + claims.OldestKernel,
+			Remedy: "install a newer kernel",
+		})
 	}
 	return out, err
 }
 
-func tooOld(kernel string) bool {
-	var major, minor int
-	_, err := fmt.Sscanf(kernel, "%d.%d", &major, &minor)
-	return err == nil && slices.Compare([]int{major, minor}, []int{6, 1}) < 0
-}
-
-// takenPorts reports the ports that other programs use.
-func takenPorts(ports []firewall.Port) (found []*apiv1.Finding) {
-	for _, p := range ports {
-		var l io.Closer
-		var err error
-		if at := fmt.Sprint(":", p.Number); p.Protocol == "udp" {
-			l, err = net.ListenPacket(p.Protocol, at)
-		} else {
-			l, err = net.Listen(p.Protocol, at)
+// examinePorts returns the ports that a peer would open for other machines, and a finding for each that it could not get.
+func examinePorts() (open []firewall.Port, taken []*apiv1.Finding) {
+	for _, p := range claims.Ports() {
+		if p.Flag == "" {
+			continue
 		}
-		if err == nil {
-			l.Close()
-		} else if errors.Is(err, unix.EADDRINUSE) {
-			found = append(found, &apiv1.Finding{
-				What: "port", Rule: fmt.Sprintf("another program uses %s port %d", p.Protocol, p.Number),
-				Remedy: fmt.Sprintf("find it with `ss -lnp 'sport = :%d'`, and stop it", p.Number),
+
+		protocol, choices := p.Protocols[0], p.Choices()
+		free := slices.IndexFunc(choices, func(number uint16) bool { return !isTaken(protocol, number) })
+		open = append(open, firewall.Port{Protocol: protocol, Number: choices[max(free, 0)], Address: netip.IPv4Unspecified()})
+		if free < 0 {
+			taken = append(taken, &apiv1.Finding{
+				What: "port", Rule: fmt.Sprintf("another program uses %s port %d", protocol, p.Number),
+				Remedy: findHolder(p.Number) + ", or give the peer another port with " + p.Flag,
 			})
 		}
 	}
-	return found
+	return open, taken
+}
+
+func findHolder(port uint16) string {
+	return fmt.Sprintf("find it with `ss -lnp 'sport = :%d'`, and stop it", port)
+}
+
+// isTaken reports whether another program uses a port.
+func isTaken(protocol string, port uint16) bool {
+	var socket io.Closer
+	var err error
+	if at := fmt.Sprint(":", port); protocol == "udp" {
+		socket, err = net.ListenPacket(protocol, at)
+	} else {
+		socket, err = net.Listen(protocol, at)
+	}
+	if err == nil {
+		socket.Close()
+	}
+	return errors.Is(err, unix.EADDRINUSE)
 }

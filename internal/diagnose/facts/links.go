@@ -59,6 +59,15 @@ func (l *Links) checkLinks(context.Context) ([]finding.Finding, error) {
 		links.Stalled = append(links.Stalled, nameOf(id))
 	}
 
+	if why := l.Tunnels.Unavailable(); why != nil {
+		links.NoWireGuard = why.Error()
+		for _, m := range trust.Members() {
+			if m.ID != l.Self && !m.Removed {
+				links.Unencrypted = append(links.Unencrypted, m.Name)
+			}
+		}
+	}
+
 	var err error
 	links.NoTunnel, err = l.lackingTunnels()
 	return machine.LinksRules.Judge(links), err

@@ -31,7 +31,7 @@ func (p *Ports) list() (list []firewall.Port) {
 	if a := p.Address(); a != nil {
 		at = *a
 	}
-	own := peerPorts(p.GossipPort, p.StreamPort, at)
+	own := []firewall.Port{{Protocol: "udp", Number: p.GossipPort, Address: at}, {Protocol: "tcp", Number: p.StreamPort, Address: at}}
 	if facts, on := p.Tunnels.Facts(); on {
 		own = append(own, firewall.Port{Protocol: "udp", Number: facts.Port, Address: at})
 	}
@@ -58,11 +58,6 @@ func (p *Ports) list() (list []firewall.Port) {
 		list = append(list, firewall.Port{Protocol: "tcp", Pods: pods})
 	}
 	return append(list, metricsPorts(p.Metrics())...)
-}
-
-// peerPorts returns the ports at which other machines reach a peer.
-func peerPorts(gossipPort, streamPort uint16, at netip.Addr) []firewall.Port {
-	return []firewall.Port{{Protocol: "udp", Number: gossipPort, Address: at}, {Protocol: "tcp", Number: streamPort, Address: at}}
 }
 
 // metricsPorts returns the ports that a firewall must open for the readers of metrics. A range stands for any one of its addresses.

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,9 +27,11 @@ const (
 	syncTime = 5 * time.Second
 )
 
-// Config configures a [Primary]. All fields but Socket are required.
+// Config configures a [Primary]. All fields but Socket and ListenPort are required.
 type Config struct {
 	Settings
+	// ListenPort is the port of the sockets, if the machine's rules lead there from the port of Address.
+	ListenPort uint16
 	// Socket is the path at which standbys connect. Only root may have access to its directory.
 	Socket    string
 	Directory *service.Directory
@@ -47,13 +51,15 @@ type Primary struct {
 	feed    feed
 	changed chan struct{} // capacity 1: the standbys need an update
 	offers  chan files    // capacity 1: the sockets of the previous peer; all standbys have the same
+
+	failure atomic.Pointer[error] // why there are no sockets; nil while there are
 }
 
 // NewPrimary returns a Primary. It starts nothing.
 func NewPrimary(cfg Config) (*Primary, error) {
 	upstream := dns.NewForwarder(cfg.Address.Addr(), cfg.Resolvers...)
 	names := cfg.config(cfg.Directory, upstream, cfg.Log)
-	names.PodNamespace = cfg.PodNamespace
+	names.PodNamespace, names.ListenPort = cfg.PodNamespace, cfg.ListenPort
 	server, err := dns.New(names)
 	if err != nil {
 		return nil, err
@@ -66,6 +72,14 @@ func (p *Primary) Socket() string { return p.cfg.Socket }
 
 // Changed notes that the directory has changed. It does not block.
 func (p *Primary) Changed() { wake.Signal(p.changed) }
+
+// Failure returns why the machine's pods have no names, or nil.
+func (p *Primary) Failure() error {
+	if err := p.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // Run answers queries until the context ends. While the port is taken, the machine's pods have no names, and it logs a warning.
 func (p *Primary) Run(ctx context.Context) error {
@@ -80,11 +94,13 @@ func (p *Primary) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		sockets, err := p.acquire(ctx)
 		if err == nil {
+			p.failure.Store(nil)
 			err = p.serve(ctx, sockets)
 			wake.After(ctx, redial)
 		}
 		if ctx.Err() == nil {
-			p.cfg.Log.Warn("pods on this machine have no DNS; find the program that uses the port with `ss -lnp 'sport = :53'`", "error", err)
+			p.failure.Store(&err)
+			p.cfg.Log.Warn("pods on this machine have no DNS", "error", err)
 		}
 	}
 
@@ -128,7 +144,8 @@ func (p *Primary) admit(conn *net.UnixConn) {
 		return
 	}
 
-	if len(offer) == socketFiles && addressOf(offer[fileUDP]) == p.cfg.Address && len(p.offers) == 0 {
+	at := netip.AddrPortFrom(p.cfg.Address.Addr(), cmp.Or(p.cfg.ListenPort, p.cfg.Address.Port()))
+	if len(offer) == socketFiles && addressOf(offer[fileUDP]) == at && len(p.offers) == 0 {
 		p.offers <- offer
 	} else {
 		offer.close()

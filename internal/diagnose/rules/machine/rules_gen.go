@@ -9,6 +9,7 @@ var LinksRules = rules.Set[Links]{
 	handshakeStalls,
 	linkCarried,
 	linkOneWay,
+	linkUnencrypted,
 	linkWithoutTunnel,
 	linkWithoutUDP,
 	packetLoss,

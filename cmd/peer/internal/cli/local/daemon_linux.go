@@ -47,6 +47,8 @@ func (f *daemonFlags) add(c *cobra.Command) {
 		f.cfg.WireGuard = &on
 		return err
 	})
+	fl.Uint16Var(&f.cfg.WireGuardPort, "wireguard-port", 0,
+		"UDP port of WireGuard (remembered; default: 51820, or from 7948 on if another program has that)")
 	fl.BoolVar(&f.cfg.Router, "router", false,
 		"forward traffic between the machine's own networks (default: only if forwarding was on before)")
 	fl.StringVar(&f.cpu, "cpu", "", "cores for pods (default: all)")

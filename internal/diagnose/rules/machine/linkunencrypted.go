@@ -1,0 +1,26 @@
+package machine
+
+import (
+	"fmt"
+
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/rules"
+	"starling.dev/starling/kinds/machine"
+)
+
+var linkUnencrypted = rules.Rule[Links]{
+	Kind: "Machine", Code: machine.LinkUnencrypted,
+	Means: "The machine can't use the kernel's WireGuard, and nobody has chosen to go without, so its pods' traffic is not encrypted.",
+	Judge: func(l Links) []finding.Finding {
+		if len(l.Unencrypted) == 0 {
+			return nil
+		}
+
+		f := aboutLinks(l.Unencrypted...)
+		f.Severity = finding.Warning
+		f.Sentence = fmt.Sprintf("pod traffic from %s to %s is not encrypted: %s", l.Self, someOf(l.Unencrypted), l.NoWireGuard)
+		f.Remedy = finding.Advise("Run `peer machine wireguard %s on`, which works on any kernel, or `peer machine wireguard %[1]s off` "+
+			"if you trust the network.", l.Self)
+		return []finding.Finding{f}
+	},
+}
