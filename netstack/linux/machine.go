@@ -227,7 +227,8 @@ func findPeers(plan host.RoutePlan, state machineState, uplinks []string, lacksI
 		}
 		if !isReachable {
 			errs = append(errs, fmt.Errorf("route %s: machine %s at %s is not on a link of this machine, and there is no tunnel to it: "+
-				"turn WireGuard on for both with `peer machine wireguard NAME on`, or connect both to the same network", r.Prefix, r.Machine, r.Via))
+				"turn WireGuard on for both with `peer machine wireguard NAME on`, or connect both to the same network; "+
+				"if both have new addresses, `peer join` reunites them, as `peer why machine/%[2]s` shows", r.Prefix, r.Machine, r.Via))
 			continue
 		}
 		if lacksIPv6(link) {

@@ -257,14 +257,16 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 	return sentence, e.silenceRemedy(machine)
 }
 
+// reuniteRemedy is for a machine that may be alone because nobody knows the others' addresses.
+const reuniteRemedy = "If all machines have new addresses, tell each the address of the same one: " +
+	"`systemctl stop starling; peer join --no-run ADDRESS; systemctl start starling`."
+
 // silenceRemedy returns the remedy for a silent machine. Without a quorum, this machine may be the one that is cut off.
 func (e steps) silenceRemedy(machine string) finding.Remedy {
 	remedy := finding.ForCode(api.MachineSilent)
 	if !e.hasQuorum() {
-		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. If the machines have "+
-			"new addresses, run `systemctl stop starling; peer join --no-run ADDRESS; systemctl start starling` on all but one, "+
-			"with the address of that one. %s",
-			e.scene.Self, machine, remedy.Text)
+		remedy.Text = fmt.Sprintf("First check the network of %s, or ask another machine whether %s is silent. %s %s",
+			e.scene.Self, machine, remedy.Text, reuniteRemedy)
 	}
 	return remedy
 }

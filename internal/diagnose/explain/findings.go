@@ -124,6 +124,9 @@ func (e *Explainer) NoQuorum() []finding.Finding {
 	sentence := fmt.Sprintf("only %d of the required %d voters can be reached; jobs and pods with onLoss: failover can't start, "+
 		"and pods of silent machines are not replaced", able, need)
 	remedy := finding.ForCode(api.NoMajority)
+	if able == 1 {
+		remedy.Text += " " + reuniteRemedy
+	}
 	if able == 0 {
 		remedy.Text = "After a restore or a reset of the quorum, wait: the voters begin after about a minute. " + remedy.Text
 	}
