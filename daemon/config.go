@@ -48,6 +48,8 @@ type Config struct {
 	ContainerdSocket string
 	// SeparateShims gives each new container its own containerd shim. Default: most share a few.
 	SeparateShims bool
+	// NoStallKill leaves it to the kernel to kill a container when the pods stall for lack of memory.
+	NoStallKill bool
 	// Namespace is the peer's containerd namespace, and the prefix of the names that it uses on the machine.
 	// Default: DefaultNamespace.
 	Namespace string

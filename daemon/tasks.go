@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/daemon/internal/withdrawal"
 	"starling.dev/starling/internal/base/heap"
 	"starling.dev/starling/internal/diagnose/alerting"
+	"starling.dev/starling/internal/machine/stall"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/server"
@@ -65,7 +66,11 @@ func (d *Daemon) containerTasks() []Task {
 	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Leases: d.leases, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
 	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
 
-	return []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper, d.relays}
+	tasks := []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper, d.relays}
+	if !d.cfg.NoStallKill {
+		tasks = append(tasks, named("memory stalls", d.runtime.EndStalls))
+	}
+	return tasks
 }
 
 // podTasks returns the other tasks for containers, and for their images and volumes.
@@ -131,7 +136,7 @@ func (d *Daemon) apiTasks() []Task {
 		},
 		Core: d.core, Gossiping: d.mesh.Membership.Ready(), Ready: d.cfg.Ready,
 	})
-	dog := serve.Watchdog{Set: d.cfg.Watchdog, Ready: s.Reported(), Log: d.cfg.Logger, Probe: d.core.Probe}
+	dog := serve.Watchdog{Set: d.cfg.Watchdog, Ready: s.Reported(), Log: d.cfg.Logger, Probe: d.core.Probe, IsStarved: stall.IsStarved}
 
 	return []Task{
 		named("local API", s.ServeCommands),

@@ -10,6 +10,8 @@ type Exit struct {
 	// killed. Code means nothing then.
 	Lost bool
 	OOM  bool
+	// Stalled is true, with OOM, if it was killed because the machine's pods stalled, and it was furthest above its reservation.
+	Stalled bool
 	// Memory is its memory limit in bytes, or 0.
 	Memory int64
 	// OverDisk is true if it was killed because its files outside of mounts exceeded their limit.

@@ -183,6 +183,7 @@ type ContainerStatus struct {
 	ExitCode uint32
 	OverDisk bool // see [Exit]
 	OOM      bool
+	Stalled  bool // see [Exit]
 }
 
 // Network connects a pod to the cluster's network.

@@ -274,5 +274,6 @@ func statusOf(r record) *host.ContainerStatus {
 func exitedStatus(r record, exit *exitLabel) *host.ContainerStatus {
 	status := statusOf(r)
 	status.Exited, status.ExitCode, status.OverDisk, status.OOM = true, exit.Code, exit.Disk, exit.OOM
+	status.Stalled = exit.Stalled
 	return status
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -55,6 +56,30 @@ func TestPodsShareALimit(t *testing.T) {
 	f.ensure(spec)
 	if e := f.next(exits); !e.OOM || e.Code != 137 {
 		t.Errorf("told %+v; want out of memory and code 137", e)
+	}
+}
+
+// The kernel would never kill this container, since it can always evict another page.
+func TestAStallIsEnded(t *testing.T) {
+	f := newLoadedFixture(t, func(c *Config) { c.Memory = 128 << 20 })
+	exits := f.watch()
+	neighbour := app()
+	neighbour.Name = "neighbour"
+	f.ensure(neighbour, app("thrash", "110"))
+	f.await("app", "thrashing")
+
+	ctx, cancel := context.WithCancel(f.ctx)
+	var ending sync.WaitGroup
+	ending.Go(func() { _ = f.EndStalls(ctx) }) // it logs its errors
+	defer ending.Wait()
+	defer cancel()
+	select {
+	case e := <-exits:
+		if e.Container != "app" || !e.Stalled || !e.OOM || e.Code != 137 {
+			t.Errorf("told %+v; want the container app, killed for a stall", e)
+		}
+	case <-ctx.Done():
+		t.Error("no container was killed")
 	}
 }
 

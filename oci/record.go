@@ -100,6 +100,8 @@ type exitLabel struct {
 	OOM  bool      `json:"oom,omitempty"`
 	Disk bool      `json:"disk,omitempty"` // it was killed for exceeding its disk limit
 	At   time.Time `json:"at"`
+	// Stalled is set with OOM if the peer has killed it, because the pods stalled.
+	Stalled bool `json:"stalled,omitempty"`
 }
 
 // stopLabel stores how to stop a container, for a peer that no longer knows its spec.

@@ -92,6 +92,7 @@ func (r *Runtime) tell(rec record) {
 		Code:      rec.Exit.Code,
 		Lost:      rec.Exit.Lost,
 		OOM:       rec.Exit.OOM,
+		Stalled:   rec.Exit.Stalled,
 		OverDisk:  rec.Exit.Disk,
 		Memory:    rec.Given.Memory,
 		Started:   rec.Started,

@@ -54,6 +54,8 @@ type containerOutputs struct {
 	Exposed map[string]int64 `path:"status.loops.container.exposed"`
 	// OutOfMemory has the containers that were killed for lack of memory and are not restarted, each with its limit in bytes, or 0.
 	OutOfMemory map[string]int64 `path:"status.loops.container.outOfMemory"`
+	// Stalled is fieldStalled.
+	Stalled map[string]bool `path:"status.loops.container.stalled"`
 
 	// Mounted has the names of the volumes that the containers use. It is empty once all have ended.
 	Mounted []string `path:"status.mounted"`
@@ -114,6 +116,9 @@ func summarizeContainers(spec fields.PodSpec, statuses []host.ContainerStatus) c
 		put(&out.Containers, s.Name, status)
 		if s.Exited && s.OOM {
 			put(&out.OutOfMemory, s.Name, c.Resources().Memory())
+		}
+		if s.Exited && s.Stalled {
+			put(&out.Stalled, s.Name, true)
 		}
 	}
 	return out

@@ -333,6 +333,8 @@ func TestAfterExit(t *testing.T) {
 		{host.RestartAlways, exit, "ContainerExited container app exited with code 2; its last lines:\none\ntwo"},
 		{host.RestartOnFailure, exit, "ContainerExited container app exited with code 2; its last lines:\none\ntwo"},
 		{host.RestartOnFailure, clean, "fine"},
+		{host.RestartAlways, host.Exit{Container: "app", OOM: true, Stalled: true, Memory: 1},
+			"OutOfMemory container app was killed: the machine's pods stalled for lack of memory, and it was furthest above its reservation"},
 		{host.RestartOnFailure, host.Exit{Container: "app", OOM: true, Memory: 1}, "OutOfMemory container app was killed: it used more memory than its limit"},
 		{host.RestartNever, oom, "fine"},
 		{host.RestartAlways, host.Exit{Container: "app", OOM: true},

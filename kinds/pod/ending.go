@@ -13,6 +13,9 @@ import (
 // fieldOutOfMemory has the containers that were killed for lack of memory and are not restarted, each with its limit in bytes, or 0.
 const fieldOutOfMemory = "status.loops." + LoopContainer + ".outOfMemory"
 
+// fieldStalled has those of them that were killed because the machine's pods stalled.
+const fieldStalled = "status.loops." + LoopContainer + ".stalled"
+
 // LastLines separates the message of [AfterExit] from the output that it quotes.
 const LastLines = "; its last lines:"
 
@@ -42,6 +45,8 @@ func describeExit(e host.Exit) (code, message string) {
 		return api.ContainerExited, name + " ended when its machine went down, or when its containerd shim was killed"
 	case e.OverDisk:
 		return api.OverDiskLimit, name + " was killed: its files outside of mounts exceeded resources.disk"
+	case e.Stalled:
+		return api.OutOfMemory, name + " was killed: the machine's pods stalled for lack of memory, and it was furthest above its reservation"
 	case e.OOM && e.Memory == 0:
 		return api.OutOfMemory, name + " was killed: the machine's pods used all their memory; it has no memory limit"
 	case e.OOM:
@@ -58,7 +63,7 @@ func exitReason(status api.Fields, container string) (code, message string) {
 	s, oom := containerStatuses(status).Get(container), api.Child(fieldOutOfMemory, container)
 	return describeExit(host.Exit{
 		Container: container, Code: uint32(s.Exit()), OverDisk: s.OverDisk(),
-		OOM: status.Has(oom), Memory: status.Int(oom),
+		OOM: status.Has(oom), Memory: status.Int(oom), Stalled: status.Has(api.Child(fieldStalled, container)),
 	})
 }
 

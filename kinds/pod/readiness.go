@@ -107,7 +107,7 @@ func finalExit(status api.Fields, container string) error {
 func withKill(v lifecycle.View, pod api.Key, read fields.PodStatus, container string) api.Fields {
 	status := api.Fields(read).Clone()
 	if o, known := peek(v, pod); known {
-		maps.Copy(status, o.Select(api.Child(fieldOutOfMemory, container)))
+		maps.Copy(status, o.Select(api.Child(fieldOutOfMemory, container), api.Child(fieldStalled, container)))
 	}
 	return status
 }

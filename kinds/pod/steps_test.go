@@ -16,7 +16,8 @@ import (
 func TestTheActingStepsAgreeWithTheTable(t *testing.T) {
 	// These fields are for the kinds alone, so the table does not list them.
 	unlisted := []string{
-		alias.Field, fieldApplied, fieldExposed, fieldOutOfMemory, FieldRecycled, connectedRanges, fieldStale, digests.Path(LoopImage),
+		alias.Field, fieldApplied, fieldExposed, fieldOutOfMemory, fieldStalled, FieldRecycled,
+		connectedRanges, fieldStale, digests.Path(LoopImage),
 	}
 	err := errors.Join(
 		codec.Check[containerReads](table, unlisted...), codec.Check[containerOutputs](table, unlisted...),

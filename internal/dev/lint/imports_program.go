@@ -7,6 +7,7 @@ func daemonRules() []Rule {
 		{Of: "daemon", Libraries: system, Own: []string{
 			"acme", "api", "api/v1", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
 			"identity", "internal/auth/keyproof", "internal/auth/podsocket", "internal/compat/format1", "internal/data/shares",
+			"internal/machine/stall",
 			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/facts", "internal/diagnose/mask",
 			"internal/diagnose/finding",
 			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/memory",

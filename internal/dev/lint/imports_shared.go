@@ -173,6 +173,7 @@ func helperRules() []Rule {
 			Own:       []string{"internal/spec/device"},
 		},
 		{Of: "internal/machine/memory"},
+		{Of: "internal/machine/stall"},
 		{Of: "internal/machine/sources", Own: []string{
 			"api", "api/v1/...", "internal/spec/wire", "kinds/volume", "lifecycle", "peer", "volumes/record",
 		}},

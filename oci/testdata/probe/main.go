@@ -61,6 +61,8 @@ func main() {
 		if err := os.WriteFile(args[0], []byte(args[1]), 0o644); err != nil {
 			panic(err)
 		}
+	case "thrash":
+		thrash(args)
 	case "terminal":
 		terminal()
 	default:

@@ -53,6 +53,8 @@ func (f *daemonFlags) add(c *cobra.Command) {
 		"forward traffic between the machine's own networks (default: only if forwarding was on before)")
 	fl.StringVar(&f.cpu, "cpu", "", "cores for pods (default: all)")
 	fl.StringVar(&f.memory, "memory", "", "memory for pods (default: all but a fifth, or all but 1Gi if that is more)")
+	fl.BoolVar(&f.cfg.NoStallKill, "no-stall-kill", false,
+		"when the pods stall for lack of memory, wait for the kernel instead of killing the container furthest above its reservation")
 	fl.StringVar(&f.logBudget, "log-budget", "", "compact old results of steps when this machine's own log is larger (default 16Mi)")
 	fl.StringVar(&f.cfg.MachineID, "machine-id", "", "identity of the computer (default: /etc/machine-id)")
 	fl.StringVar(&f.level, "log", "info", "minimum level of log messages: debug, info, warn, error")
