@@ -52,20 +52,13 @@ func (r *Runtime) LimitDisks(ctx context.Context) error {
 		}
 		used, err := r.client.SnapshotService(imagestore.Snapshotter).Usage(ctx, rec.ID)
 		if err == nil && used.Size > rec.Given.Disk {
-			err = r.killFor(ctx, rec, exitLabel{Disk: true})
+			exit, _ := json.Marshal(exitLabel{Code: 128 + uint32(syscall.SIGKILL), Disk: true, At: now()})
+			all = errors.Join(all, r.setLabels(ctx, rec.ID, map[string]string{labelExit: string(exit)})) // a full disk may refuse it
+			_, err = r.client.TaskService().Kill(ctx, &tasksapi.KillRequest{ContainerID: rec.ID, Signal: uint32(syscall.SIGKILL), All: true})
 		}
 		all = errors.Join(all, err)
 	}
 	return all
-}
-
-// killFor kills a container, and records the reason as its exit.
-func (r *Runtime) killFor(ctx context.Context, rec record, reason exitLabel) error {
-	reason.Code, reason.At = 128+uint32(syscall.SIGKILL), now()
-	exit, _ := json.Marshal(reason)
-	recorded := r.setLabels(ctx, rec.ID, map[string]string{labelExit: string(exit)}) // a full disk may refuse it
-	_, err := r.client.TaskService().Kill(ctx, &tasksapi.KillRequest{ContainerID: rec.ID, Signal: uint32(syscall.SIGKILL), All: true})
-	return errors.Join(recorded, err)
 }
 
 // diskLimits spares containerd the search for containers with a disk limit while there are none.

@@ -14,6 +14,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stall"
 )
 
 func TestTellsAnExitWithItsLastWords(t *testing.T) {
@@ -61,11 +62,14 @@ func TestPodsShareALimit(t *testing.T) {
 
 // The kernel would never kill this container, since it can always evict another page.
 func TestAStallIsEnded(t *testing.T) {
+	if !stall.IsMeasured() {
+		t.Skip("this kernel measures no stalls; boot it with psi=1")
+	}
 	f := newLoadedFixture(t, func(c *Config) { c.Memory = 128 << 20 })
 	exits := f.watch()
 	neighbour := app()
 	neighbour.Name = "neighbour"
-	f.ensure(neighbour, app("thrash", "110"))
+	f.ensure(neighbour, app("thrash", "112"))
 	f.await("app", "thrashing")
 
 	ctx, cancel := context.WithCancel(f.ctx)

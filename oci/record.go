@@ -37,6 +37,7 @@ const (
 	labelExit       = "starling.dev/exit"       // JSON of exitLabel, set once settled
 	labelSuspended  = "starling.dev/suspended"  // JSON of suspendedLabel, set from before it is suspended until it runs again
 	labelShim       = "starling.dev/shim"       // the group whose shim it shares, if any
+	labelStalled    = "starling.dev/stalled"    // RFC 3339, set before it is killed for a stall of the pods
 	labelFirstPID   = "starling.dev/first-pid"  // decimal, set when it is first suspended
 
 	labelPostStart    = "starling.dev/post-start"     // JSON of a list of host.Hook, if it has any
@@ -77,6 +78,7 @@ type record struct {
 	Condemned    bool
 	Overran      bool          // it was killed at the end of its grace; no label stores that
 	Signalled    time.Duration // the [BootTime] at which it got its stop signal, or 0
+	Stalled      time.Time     // see labelStalled; usually zero
 	Exit         *exitLabel
 	Flaw         string // see labelFlaw
 	Suspended    *suspendedLabel
@@ -193,6 +195,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 	}
 	_ = json.Unmarshal([]byte(labels[labelGiven]), &r.Given) // an older peer did not write it
 	r.Started, _ = time.Parse(time.RFC3339Nano, labels[labelStarted])
+	r.Stalled, _ = time.Parse(time.RFC3339Nano, labels[labelStalled])
 	r.Signalled, _ = time.ParseDuration(labels[labelSignalled])
 	var exit exitLabel
 	if json.Unmarshal([]byte(labels[labelExit]), &exit) == nil {

@@ -73,7 +73,8 @@ func (r *Runtime) exitLabel(rec record, code uint32, at time.Time) *exitLabel {
 	if err != nil {
 		r.cfg.Logger.Debug("can't tell whether a container ran out of memory", "container", rec.ID, "error", err)
 	}
-	exit.OOM = kills > 0
+	exit.Stalled = isStallKill(rec, code, at)
+	exit.OOM = kills > 0 || exit.Stalled
 	return exit
 }
 

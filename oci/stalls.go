@@ -3,11 +3,13 @@ package oci
 import (
 	"context"
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/containerd/cgroups/v3"
 
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/machine/memory"
 	"starling.dev/starling/internal/machine/stall"
 )
 
@@ -16,11 +18,13 @@ import (
 const (
 	// stallTime is how long the pods may stall before a container is killed, and stallSample the interval of the readings.
 	stallTime, stallSample = 10 * time.Second, 2 * time.Second
-	// stalled is the share of time from which on a cgroup counts as stalled. Healthy pods stay near 0, also while they fill the cache.
-	stalled = 0.25
-	// roomyCache is the share of the pods' memory from which on the cache could hold their programs. With that much, a stall comes
-	// from data that doesn't fit, such as a large table, and the work still advances.
-	roomyCache = 0.2
+	// minStallShare is the share of time that a stalled cgroup waits at least. Healthy pods stay near 0, also while they fill the cache.
+	minStallShare = 0.25
+	// minHeldShare is how much of their limit the pods hold at least if they are short of memory. With more room for the cache, a stall
+	// comes from data that doesn't fit, such as a large table, and the work still advances.
+	minHeldShare = 0.8
+	// stallCallTime limits each call of containerd, which may be starved too.
+	stallCallTime = 30 * time.Second
 )
 
 // EndStalls kills a container whenever the machine's pods have stalled for lack of memory for some time, until the context ends.
@@ -33,13 +37,10 @@ func (r *Runtime) EndStalls(ctx context.Context) error {
 			continue
 		}
 
-		killed, err := r.endStall(r.in(ctx))
-		if err != nil && ctx.Err() == nil {
+		if err := r.endStall(r.in(ctx)); err != nil && ctx.Err() == nil {
 			r.cfg.Logger.Warn("can't end a stall of the pods for lack of memory", "error", err)
 		}
-		if killed || err != nil {
-			watch = stallWatch{}
-		}
+		watch = stallWatch{}
 	}
 	return nil
 }
@@ -53,7 +54,7 @@ type stallWatch struct {
 
 // lasts adds a reading, and reports whether each interval of the last stallTime had a stall.
 func (w *stallWatch) lasts(total time.Duration, now time.Time) bool {
-	if w.read.IsZero() || (total-w.total).Seconds() < stalled*now.Sub(w.read).Seconds() {
+	if w.read.IsZero() || (total-w.total).Seconds() < minStallShare*now.Sub(w.read).Seconds() {
 		w.calm = now
 	}
 	w.total, w.read = total, now
@@ -62,22 +63,32 @@ func (w *stallWatch) lasts(total time.Duration, now time.Time) bool {
 
 // memoryUse is the memory of a cgroup, in bytes.
 type memoryUse struct {
-	held   int64   // no file on a disk backs it, so the kernel can't drop it
-	cache  int64   // of files
-	stalls float64 // see [stall.Reading].Recent
+	resident int64   // all that counts against its limit, with the kernel's tables and sockets
+	cache    int64   // the part that holds files, which the kernel can drop
+	swapped  int64   // beside that
+	stalls   float64 // see [stall.Reading].Recent
 }
 
+func (u memoryUse) held() int64 { return u.resident - u.cache }
+
 // readMemoryUse returns zeros for a cgroup that is gone.
-func readMemoryUse(cgroup string) memoryUse {
+func readMemoryUse(cgroup string) (u memoryUse) {
 	unified := cgroups.Mode() == cgroups.Unified
-	held, cache := []string{"anon", "shmem"}, []string{"active_file", "inactive_file"}
-	if !unified {
-		held, cache = []string{"total_rss", "total_shmem"}, []string{"total_active_file", "total_inactive_file"}
+	path := func(file string) string { return controlPath(cgroupRoot, cgroup, file, unified) }
+	stat, _ := readKernelFile(path("memory.stat"))
+	if unified {
+		u.resident, _ = number(path("memory.current"))
+		u.swapped, _ = number(path("memory.swap.current"))
+		u.cache = int64(sumCounters(stat, "active_file", "inactive_file"))
+	} else {
+		u.resident, _ = number(path("memory.usage_in_bytes"))
+		u.swapped = int64(sumCounters(stat, "total_swap"))
+		u.cache = int64(sumCounters(stat, "total_active_file", "total_inactive_file"))
 	}
 
-	stat, _ := readKernelFile(controlPath(cgroupRoot, cgroup, "memory.stat", unified))
 	stalls, _ := stall.Read(cgroup, stall.Memory)
-	return memoryUse{held: int64(sumCounters(stat, held...)), cache: int64(sumCounters(stat, cache...)), stalls: stalls.Recent}
+	u.stalls = stalls.Recent
+	return u
 }
 
 // memoryUser is a running container.
@@ -86,20 +97,16 @@ type memoryUser struct {
 	memoryUse
 }
 
-func (u memoryUser) excess() int64 { return u.held - u.Given.reservation().Memory }
+func (u memoryUser) excess() int64 { return u.held() + u.swapped - u.Given.reservation().Memory }
 
 // suffers reports whether the container stalls for another reason than its own limit. No other container is to blame for that one.
 func (u memoryUser) suffers() bool {
-	atLimit := u.Given.Memory > 0 && u.held+u.cache >= u.Given.Memory/10*9
-	return u.stalls >= stalled && !atLimit
+	atLimit := u.Given.Memory > 0 && u.resident >= u.Given.Memory/10*9
+	return u.stalls >= minStallShare && !atLimit
 }
 
 // stallVictim returns the container to kill while the pods stall. ok is false if a kill would not help, or not be fair.
-func stallVictim(pods memoryUse, users []memoryUser) (victim memoryUser, ok bool) {
-	if float64(pods.cache) >= roomyCache*float64(pods.held+pods.cache) {
-		return victim, false
-	}
-
+func stallVictim(users []memoryUser) (victim memoryUser, ok bool) {
 	anySuffers := false
 	for _, u := range users {
 		anySuffers = anySuffers || u.suffers()
@@ -110,26 +117,55 @@ func stallVictim(pods memoryUse, users []memoryUser) (victim memoryUser, ok bool
 	return victim, anySuffers && victim.excess() > 0
 }
 
-func (r *Runtime) endStall(ctx context.Context) (killed bool, err error) {
-	all, err := r.allRecords(ctx)
+// isShortOfMemory reports whether the pods are near their limit, or other programs have taken the machine's memory.
+func (r *Runtime) isShortOfMemory() bool {
+	held := readMemoryUse("/" + r.cfg.Namespace).held()
+	return (r.cfg.Memory > 0 && float64(held) >= minHeldShare*float64(r.cfg.Memory)) || memory.IsShort()
+}
+
+// memoryUsers returns the containers that have processes. It asks no shim, since the shim of the very culprit may be slow.
+func (r *Runtime) memoryUsers(ctx context.Context) (users []memoryUser, err error) {
+	ctx, cancel := context.WithTimeout(ctx, stallCallTime)
+	defer cancel()
+	list, err := r.client.ContainerService().List(ctx)
 	if err != nil {
-		return false, err
-	}
-	var users []memoryUser
-	for _, rec := range all {
-		if rec.Phase == phaseRunning {
-			users = append(users, memoryUser{rec, readMemoryUse(rec.cgroup(r.cfg.Namespace))})
-		}
+		return nil, fmt.Errorf("list containers: %w", err)
 	}
 
-	victim, ok := stallVictim(readMemoryUse("/"+r.cfg.Namespace), users)
+	for _, container := range list {
+		rec, ok := parseRecord(container.ID, container.Labels)
+		if cgroup := rec.cgroup(r.cfg.Namespace); ok && len(processes(cgroup)) > 0 {
+			users = append(users, memoryUser{rec, readMemoryUse(cgroup)})
+		}
+	}
+	return users, nil
+}
+
+func (r *Runtime) endStall(ctx context.Context) error {
+	if !r.isShortOfMemory() {
+		return nil
+	}
+	users, err := r.memoryUsers(ctx)
+	if err != nil {
+		return err
+	}
+	victim, ok := stallVictim(users)
 	if !ok {
-		return false, nil
+		return nil
 	}
+
 	r.cfg.Logger.Warn("the pods stall for lack of memory; killing the container that is furthest above its reservation",
-		"pod", victim.PodNamespace+"/"+victim.PodName, "container", victim.Container, "bytes", victim.held)
-	if err := r.killFor(ctx, victim.record, exitLabel{OOM: true, Stalled: true}); err != nil {
-		return false, fmt.Errorf("kill container %s: %w", victim.ID, err)
-	}
-	return true, nil
+		"pod", victim.PodNamespace+"/"+victim.PodName, "container", victim.Container, "bytes", victim.excess())
+	ctx, cancel := context.WithTimeout(ctx, stallCallTime)
+	defer cancel()
+	noted := r.setLabels(ctx, victim.ID, map[string]string{labelStalled: now().Format(time.RFC3339Nano)}) // a full disk may refuse it
+	cgroup := victim.cgroup(r.cfg.Namespace)
+	killCgroup(cgroup, processes(cgroup))
+	return noted
+}
+
+// isStallKill reports whether an exit is the result of [Runtime.EndStalls]. The label outlasts a container's sleep.
+func isStallKill(rec record, code uint32, at time.Time) bool {
+	const killTime = 5 * time.Minute
+	return code == 128+uint32(syscall.SIGKILL) && at.Sub(rec.Stalled).Abs() < killTime
 }

@@ -28,26 +28,25 @@ func TestTheVictimOfAStall(t *testing.T) {
 	user := func(name string, limit, reserved int64, use memoryUse) memoryUser {
 		return memoryUser{record{Container: name, Given: givenLabel{Memory: limit, ReservedMemory: reserved}}, use}
 	}
-	full := memoryUse{held: 990, cache: 10}
 	for name, c := range map[string]struct {
-		pods  memoryUse
 		users []memoryUser
 		want  string
 	}{
-		"the furthest above its reservation, not the largest": {full, []memoryUser{
-			user("db", 900, 600, memoryUse{held: 700, stalls: 0.9}), user("leak", 0, 0, memoryUse{held: 200}), user("small", 0, 0, memoryUse{held: 90}),
+		"the furthest above its reservation, not the largest": {[]memoryUser{
+			user("db", 900, 600, memoryUse{resident: 700, stalls: 0.9}), user("leak", 0, 0, memoryUse{resident: 200}),
+			user("reader", 0, 0, memoryUse{resident: 250, cache: 100}),
 		}, "leak"},
-		"none within its reservation": {full, []memoryUser{
-			user("db", 900, 0, memoryUse{held: 700, stalls: 0.9}), user("web", 900, 300, memoryUse{held: 290, cache: 20, stalls: 0.9}),
+		"a leak that is swapped out": {[]memoryUser{
+			user("db", 0, 0, memoryUse{resident: 150, stalls: 0.9}), user("leak", 0, 0, memoryUse{resident: 60, swapped: 1000}),
+		}, "leak"},
+		"none within its reservation": {[]memoryUser{
+			user("db", 900, 0, memoryUse{resident: 700, stalls: 0.9}), user("web", 900, 300, memoryUse{resident: 310, cache: 20, stalls: 0.9}),
 		}, ""},
-		"none for a container that stalls at its own limit": {full, []memoryUser{
-			user("tight", 100, 0, memoryUse{held: 98, cache: 2, stalls: 0.9}), user("db", 0, 0, memoryUse{held: 890}),
-		}, ""},
-		"none for a table that is larger than the cache": {memoryUse{held: 300, cache: 700}, []memoryUser{
-			user("db", 0, 0, memoryUse{held: 300, cache: 700, stalls: 0.9}),
+		"none for a container that stalls at its own limit": {[]memoryUser{
+			user("tight", 100, 0, memoryUse{resident: 100, cache: 2, stalls: 0.9}), user("db", 0, 0, memoryUse{resident: 890}),
 		}, ""},
 	} {
-		if victim, ok := stallVictim(c.pods, c.users); ok != (c.want != "") || (ok && victim.Container != c.want) {
+		if victim, ok := stallVictim(c.users); ok != (c.want != "") || (ok && victim.Container != c.want) {
 			t.Errorf("%s: got %q, %v; want %q", name, victim.Container, ok, c.want)
 		}
 	}

@@ -14,7 +14,8 @@ var reservationFields = []api.Field{
 			"as much as 50m."},
 	{Path: "spec.containers.*.resources.reserve.memory", Type: api.TypeBytes, Computed: "resources.memory", Since: features.Hosting,
 		Doc: "The memory that is reserved for the container. " +
-			"When the machine runs out of memory, the kernel prefers to kill it over one that has reserved its whole limit."},
+			"When the machine runs out of memory, the kernel prefers to kill it over one that has reserved its whole limit. " +
+			"If the pods stall before that, the peer kills the container that is furthest above its reservation."},
 }
 
 var reservationGroups = []api.Group{

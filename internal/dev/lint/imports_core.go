@@ -52,7 +52,7 @@ func decisionRules() []Rule {
 			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/base/retry", "internal/base/secretname",
 			"internal/diagnose/finding", "internal/base/labels", "internal/spec/device", "internal/spec/lookup", "internal/spec/routing",
 			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
-			"internal/spec/update", "internal/machine/stephost", "internal/spec/stepview",
+			"internal/spec/update", "internal/machine/stephost", "internal/spec/stepview", "internal/base/claims",
 		}},
 		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
 		{Of: "kinds/schedule", Libraries: []string{"github.com/robfig/cron/v3"}, Own: []string{"api"}},

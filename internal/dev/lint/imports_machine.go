@@ -7,7 +7,7 @@ func containerRules() []Rule {
 		{Of: "oci", Libraries: slices.Concat(runtimes, []string{"google.golang.org/protobuf"}), Own: []string{
 			"api", "crdt", "host", "identity", "internal/machine/standby", "lifecycle", "netstack/linux", "netstack/relay",
 			"oci/declared", "oci/fault", "oci/imagestore", "oci/internal/keeper", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
-			"internal/machine/devices", "oci/internal/subpath", "oci/confine", "oci/datadir", "internal/machine/stall",
+			"internal/machine/devices", "oci/internal/subpath", "oci/confine", "oci/datadir", "internal/machine/memory", "internal/machine/stall",
 		}},
 		{Of: "oci/confine", Libraries: runtimes, Own: []string{"host"}},
 		{Of: "oci/datadir", Libraries: runtimes, Own: []string{"host"}},

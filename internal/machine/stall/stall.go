@@ -46,6 +46,12 @@ func parse(text string) (Reading, error) {
 	return Reading{Recent: percent / 100, Total: time.Duration(microseconds) * time.Microsecond}, nil
 }
 
+// IsMeasured reports whether the kernel measures stalls. That of Raspberry Pi OS does only on request.
+func IsMeasured() bool {
+	_, err := os.ReadFile("/proc/pressure/memory")
+	return err == nil
+}
+
 // IsStarved reports whether the cgroup of this process has recently waited for the processor or for memory a quarter of the time.
 // A process that hangs waits for neither.
 func IsStarved() bool {
