@@ -110,7 +110,7 @@ type advertised struct {
 	mu     sync.Mutex
 	addr   netip.Addr
 	proven bool // Invariant: a proven address led to or from another machine.
-	// lost is the proven address that the machine had before addr, or zero.
+	// lost is the first proven address that the machine has lost and not got back, or zero.
 	lost netip.Addr
 	// listed holds the machine's own addresses when they were last listed.
 	listed []netip.Addr
@@ -202,7 +202,7 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		return false, nil // a new guess is no better than the old one
 	}
 	changed = a.addr != addr
-	if changed && a.proven {
+	if changed && a.proven && !a.lost.IsValid() {
 		a.lost = a.addr
 	}
 	a.addr, a.proven = addr, proven

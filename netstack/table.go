@@ -40,7 +40,8 @@ type Rule struct {
 	Forged bool
 	// NoDNS matches only the ICMPv6 error that says that no program listens on port 53.
 	NoDNS bool
-	// Unroutable matches only packets for another computer to which the machine has no route.
+	// Unroutable matches only packets for another computer to which the machine has no route. Marked packets may have
+	// routes that the rule can't see, as with a transparent proxy, and never match.
 	Unroutable bool
 	Port       PortMatch
 	Counted    bool // the kernel counts the packets that match
@@ -132,7 +133,7 @@ func (r Rule) String() string {
 	}
 	words = append(words, r.Port.words()...)
 	if r.Unroutable {
-		words = append(words, "fib daddr type != local fib daddr . mark oif 0")
+		words = append(words, "meta mark 0 fib daddr type != local fib daddr oif 0")
 	}
 	if r.Counted {
 		words = append(words, "counter")

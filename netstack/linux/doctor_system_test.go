@@ -127,6 +127,8 @@ func TestDoctorAcceptsFirewallsThatLetPodsThrough(t *testing.T) {
 		"input with flags, limits and hop limits": `table inet site { chain in { type filter hook input priority 0; policy drop;
 			fib daddr type local tcp flags syn / fin,syn,rst,ack limit rate 50/second accept; udp sport 1024-65535 accept;
 			icmpv6 type nd-neighbor-solicit ip6 hoplimit 255 accept; }; }`,
+		"the ports of gossip at both ends": `table ip site { chain in { type filter hook input priority 0; policy drop;
+			meta l4proto tcp accept; udp sport 7946 udp dport 7946 accept; }; }`,
 		"a bridge's": `table bridge site { chain fw { type filter hook forward priority 0; policy drop; }; }`,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +136,7 @@ func TestDoctorAcceptsFirewallsThatLetPodsThrough(t *testing.T) {
 			if found := doctor(t, m); found != "" {
 				t.Error(found)
 			}
-			for _, table := range []string{"ip filter", "inet site", "bridge site"} {
+			for _, table := range []string{"ip filter", "ip site", "inet site", "bridge site"} {
 				m.sh(t, "nft delete table "+table+" 2>/dev/null || true")
 			}
 		})

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,28 +26,13 @@ const forwarding4, forwarding6 = claims.Forwarding4, claims.Forwarding6
 // acceptRedirects is a setting that the kernel overwrites whenever forwarding4 changes.
 const acceptRedirects = "net/ipv4/conf/all/accept_redirects"
 
-// saveForwarding stores the settings that the machine would have without a peer: those before the first apply since boot, or
-// "off" once something else has turned forwarding off.
+// saveForwarding stores the original settings before the first apply since boot. Later values say nothing about the owner's wish:
+// a VPN that restarts turns forwarding off, and finds it on again.
 func (n *Network) saveForwarding() error {
-	if n.cfg.Forwarding == "" {
+	if _, err := os.Stat(n.cfg.Forwarding); err == nil || n.cfg.Forwarding == "" {
 		return nil
 	}
-	saved, err := n.savedForwarding()
-	if err != nil {
-		return err
-	}
-
-	original := n.host.sysctls([]string{forwarding4, forwarding6})
-	for key, value := range saved {
-		if original[key] != "0" {
-			original[key] = value
-		}
-	}
-	if maps.Equal(original, saved) {
-		return nil
-	}
-
-	raw, err := json.Marshal(original)
+	raw, err := json.Marshal(n.host.sysctls([]string{forwarding4, forwarding6}))
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(n.cfg.Forwarding), 0o755)
 	}

@@ -118,18 +118,26 @@ func TestConnectionsWithoutARouteFailAtOnce(t *testing.T) {
 		}
 	}
 
+	// A transparent proxy takes marked packets by a route of its own.
+	answerAt(t, m.node.Namespace, netip.MustParseAddrPort("0.0.0.0:8443"), "the proxy")
+	m.sh(t, `ip rule add fwmark 1 table 101; ip route add local default dev lo table 101
+		nft 'table ip proxy { chain in { type filter hook prerouting priority -150; tcp dport 8443 meta mark set 1; }; }'`)
+	if _, err := ask(t, p.path, netip.MustParseAddrPort("203.0.113.80:8443")); errors.Is(err, unix.ECONNREFUSED) {
+		t.Errorf("through a proxy: %v", err)
+	}
+
 	unused := netip.AddrPortFrom(netstack.MachineAddress(prefixOf(m.c, []byte("a machine that has left long ago"))), 443)
 	if _, err := ask(t, p.path, unused); !errors.Is(err, unix.ENETUNREACH) {
 		t.Errorf("to an unused address of the cluster: %v; want it unreachable", err)
 	}
 }
 
-// The machine forwarded before the peer came. Once something turns that off, it forwards only for pods, and counts the rest.
+// The machine forwarded only IPv6 before the peer came. It does the same after each reset, and counts the rest.
 func TestForwardingIsSetAgain(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1).machines[0]
 	const both = "net.ipv4.ip_forward=%d net.ipv6.conf.all.forwarding=%[1]d"
-	m.sh(t, "sysctl -qw "+fmt.Sprintf(both, 1))
+	m.sh(t, "sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=1")
 	front, _ := m.neighbour(t, "front", "1")
 	back, addresses := m.neighbour(t, "back", "2")
 	m.cfg.Forwarding = filepath.Join(t.TempDir(), "forwarding")
@@ -152,11 +160,14 @@ func TestForwardingIsSetAgain(t *testing.T) {
 	if _, err := ask(t, p.path, server); err != nil {
 		t.Errorf("from the pod: %v", err)
 	}
+	if _, err := ask(t, front, serve(t, back, addresses[1])); err != nil {
+		t.Errorf("the machine no longer routes IPv6: %v", err)
+	}
 	if found := doctor(t, m); found != "" {
 		t.Errorf("before any packet was dropped, the doctor found:\n%s", found)
 	}
 	if _, err := ask(t, front, server); err == nil {
-		t.Error("the machine still routes between its own networks")
+		t.Error("the machine routes IPv4 between its own networks")
 	}
 	if found := doctor(t, m); !strings.Contains(found, "transit: ") || !strings.Contains(found, "--router") {
 		t.Errorf("the doctor found:\n%s", found)

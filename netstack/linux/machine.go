@@ -67,8 +67,10 @@ func (n *Network) applyMachineLocked(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := n.saveForwarding(); err != nil {
-		return err
+	if n.mtu == 0 {
+		if err := n.saveForwarding(); err != nil {
+			return err
+		}
 	}
 	state, err := n.observe()
 	if err != nil {

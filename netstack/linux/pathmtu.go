@@ -91,7 +91,12 @@ func narrowPath(r host.Route, largest, mtu int) Finding {
 		Remedy:  fmt.Sprintf("raise the MTU of the network between the machines: it doesn't even carry %d bytes", minimumMTU),
 	}
 	largest += overheadOf(r)
-	if largest >= minimumMTU {
+	switch {
+	case largest < minimumMTU:
+	case r.Tunnel && mtu == minimumMTU:
+		f.Remedy = fmt.Sprintf("set the MTU of the link to %s to %d on both machines, and let the network between them pass IP fragments, "+
+			"which a tunnel needs below an MTU of %d", r.Via, largest, minimumMTU+overheadOf(r))
+	default:
 		f.Remedy = fmt.Sprintf("set the MTU of the link to %s (`ip route get %[1]s` names it) to %d in the network settings of both machines",
 			r.Via, largest)
 	}

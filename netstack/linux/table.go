@@ -87,9 +87,10 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 	}
 	e = append(e, portIs(r.Port)...)
 	if r.Unroutable { // the second lookup finds no link for the machine's own addresses either
+		e = append(e, nft.Meta(expr.MetaKeyMARK, expr.CmpOpEq, 0, 0, 0, 0)...)
 		e = append(e, &expr.Fib{Register: 1, ResultADDRTYPE: true, FlagDADDR: true},
 			&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: binaryutil.NativeEndian.PutUint32(unix.RTN_LOCAL)},
-			&expr.Fib{Register: 1, ResultOIF: true, FlagDADDR: true, FlagMARK: true},
+			&expr.Fib{Register: 1, ResultOIF: true, FlagDADDR: true},
 			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: make([]byte, 4)})
 	}
 	if r.Counted {

@@ -31,6 +31,21 @@ func InKernel() bool {
 	return err == nil && link.Type() == "wireguard"
 }
 
+// KernelPort returns the port of the kernel's device, which outlives its peer, or 0 if there is none.
+func KernelPort() uint16 {
+	ctl, err := wgctrl.New()
+	if err != nil {
+		return 0
+	}
+	defer ctl.Close()
+
+	device, err := ctl.Device(netstack.TunnelLink)
+	if err != nil {
+		return 0
+	}
+	return uint16(device.ListenPort)
+}
+
 // openKernel creates the device, or adopts the one of an earlier process.
 func openKernel(link string) (backend, error) {
 	attrs := netlink.NewLinkAttrs()

@@ -22,17 +22,19 @@ const (
 
 <!-- Generated from internal/base/claims; a test keeps it current. -->
 
-A machine needs Linux ` + claims.OldestKernel + ` or later, with IPv6 on its loopback interface. Its uplink needs IPv6 only to reach a machine
-without a tunnel. ` + "`peer doctor`" + ` names what is missing.
+A machine needs Linux ` + claims.OldestKernel + ` or later, with IPv6 on its loopback interface.
+Its uplink needs IPv6 only to reach a machine without a tunnel. ` + "`peer doctor`" + ` names what is missing.
 `
-	aboutRanges = `Each machine uses the same ranges, behind its own address. Only the addresses in use have routes, so the machine still reaches
-other computers in these ranges. The pods' IPv6 range is a random /48 of fd00::/8.
+	aboutRanges = `Each machine uses the same ranges, behind its own address. Only the addresses in use have routes, so the
+machine still reaches other computers in these ranges. The pods' IPv6 range is a random /48 of fd00::/8.
 
 `
-	aboutSysctls = "The peer sets these again if something resets them. A machine that did not forward before forwards only for pods and for\n" +
-		"other programs' bridges, unless its peer has the flag `--router`. `peer doctor` says how many packets that has dropped.\n\n"
-	aboutLinks    = "The peer also owns the nftables tables whose names begin with `" + claims.Table + "`, and restores them and its routes.\n\n"
-	aboutPackages = "`peer machine add` installs those that the package depends on or recommends.\n\n"
+	aboutSysctls = "The peer sets these again if something resets them. A machine that did not forward before forwards only\n" +
+		"for pods and for other programs' bridges, unless its peer has the flag `--router`.\n" +
+		"`peer doctor` says how many packets that has dropped.\n\n"
+	aboutLinks = "The peer also owns the nftables tables whose names begin with `" + claims.Table + "`.\n" +
+		"It restores them and its routes.\n\n"
+	aboutPackages = "If programs are missing, `peer machine add` installs the packages with the first two needs.\n\n"
 )
 
 func section(title, about string, columns ...string) string {
@@ -113,7 +115,8 @@ func TestTheDebianPackageNamesTheSamePackages(t *testing.T) {
 }
 
 func TestOldKernels(t *testing.T) {
-	for release, want := range map[string]bool{"5.15.0-91-generic": true, "6.0.19": true, "6.1.0-18-amd64": false, "6.12.9": false, "": false} {
+	releases := map[string]bool{"5.15.0-91-generic": true, "6.0.19": true, "6.1.0-18-amd64": false, "6.12.9": false, "": false}
+	for release, want := range releases {
 		if got := claims.IsTooOld(release); got != want {
 			t.Errorf("IsTooOld(%q) = %v, want %v", release, got, want)
 		}

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/apparmor"
 	"starling.dev/starling/internal/machine/memory"
+	"starling.dev/starling/internal/machine/stall"
 	"starling.dev/starling/internal/machine/standby"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack/linux"
@@ -31,7 +32,7 @@ type Doctor struct {
 func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 	list, err := d.Kernel.Doctor(ctx, d.Ports.list())
 	out := slices.Concat(d.Links.cloneFindings(), d.Links.withdrawalFindings(),
-		networkFindings(list), namesFindings(d.Names.Failure()), cgroupFindings(os.DirFS(memory.CgroupRoot)))
+		networkFindings(list), namesFindings(d.Names.Failure()), stallFindings(), cgroupFindings(os.DirFS(memory.CgroupRoot)))
 	for _, f := range list {
 		if f.Sites {
 			out = append(out, finding.Finding{
@@ -71,7 +72,8 @@ func namesFindings(failed error) []finding.Finding {
 	}
 	return []finding.Finding{{
 		Details: finding.Details{Check: "port"}, Severity: finding.Critical, Explains: finding.Failing,
-		Sentence: "pods resolve no names: " + failed.Error(), Remedy: finding.Advise("Another program may have the port; %s.", findHolder(claims.NamesPort)),
+		Sentence: "pods resolve no names: " + failed.Error(),
+		Remedy:   finding.Advise("Another program may have the port; %s.", findHolder(claims.NamesPort)),
 	}}
 }
 
@@ -121,5 +123,17 @@ func cgroupFindings(root fs.FS) []finding.Finding {
 		Sentence: "the kernel's memory cgroup is off, so pods with a memory limit can't run here",
 		Remedy: finding.Advise("Remove cgroup_disable=memory from the kernel's command line (on Raspberry Pi OS, add " +
 			"cgroup_enable=memory to the one line of /boot/firmware/cmdline.txt instead), and reboot."),
+	}}
+}
+
+// stallFindings reports a kernel that doesn't measure stalls.
+func stallFindings() []finding.Finding {
+	if stall.IsMeasured() {
+		return nil
+	}
+	return []finding.Finding{{
+		Details: finding.Details{Check: "stalls", Advice: true}, Severity: finding.Notice,
+		Sentence: "the kernel doesn't measure stalls, so the peer can't end one of pods that lack memory",
+		Remedy:   finding.Advise("Add psi=1 to the kernel's command line, and reboot."),
 	}}
 }

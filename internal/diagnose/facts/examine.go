@@ -19,6 +19,7 @@ import (
 	"starling.dev/starling/internal/machine/memory"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
+	"starling.dev/starling/netstack/wireguard"
 )
 
 // DataDir describes the data directory of a peer that does not run.
@@ -54,13 +55,17 @@ func Examine(ctx context.Context, data DataDir) (*apiv1.DoctorResponse, error) {
 
 // examinePorts returns the ports that a peer would open for other machines, and a finding for each that it could not get.
 func examinePorts() (open []firewall.Port, taken []*apiv1.Finding) {
+	ours := wireguard.KernelPort()
 	for _, p := range claims.Ports() {
 		if p.Flag == "" {
 			continue
 		}
 
 		protocol, choices := p.Protocols[0], p.Choices()
-		free := slices.IndexFunc(choices, func(number uint16) bool { return !isTaken(protocol, number) })
+		if p.Number == claims.TunnelPort && ours != 0 {
+			choices = []uint16{ours}
+		}
+		free := slices.IndexFunc(choices, func(number uint16) bool { return number == ours || !isTaken(protocol, number) })
 		open = append(open, firewall.Port{Protocol: protocol, Number: choices[max(free, 0)], Address: netip.IPv4Unspecified()})
 		if free < 0 {
 			taken = append(taken, &apiv1.Finding{

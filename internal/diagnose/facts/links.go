@@ -2,8 +2,10 @@ package facts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -60,7 +62,7 @@ func (l *Links) checkLinks(context.Context) ([]finding.Finding, error) {
 	}
 
 	if why := l.Tunnels.Unavailable(); why != nil {
-		links.NoWireGuard = why.Error()
+		links.NoWireGuard, links.IsPortTaken = why.Error(), errors.Is(why, syscall.EADDRINUSE)
 		for _, m := range trust.Members() {
 			if m.ID != l.Self && !m.Removed {
 				links.Unencrypted = append(links.Unencrypted, m.Name)

@@ -45,7 +45,7 @@ func newRuleset(table *nftables.Table, set func(name string) []nftables.SetEleme
 type Finding struct {
 	Problem string // one sentence that names the rule and the packets
 	Remedy  string // "run: " and a command line
-	Fix     string // the remedy's commands, one per line
+	Fix     string // the remedy's commands, one per line; empty if a rule that can't be judged may accept all the packets
 	Sites   bool   // the dropped packets include the requests of visitors to sites
 	Pods    bool   // they include traffic that the machine forwards for its own pods
 	Lookups bool   // they include the DNS queries of pods
@@ -88,6 +88,9 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 		if len(list) > 0 {
 			f := set.finding(list)
 			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" }) // a doubt explains no other fault
+			if len(list) == 0 {
+				f.Fix = "" // it would open to everybody what the owner may have opened to some
+			}
 			f.Sites = slices.ContainsFunc(list, func(b blocked) bool { return b.isVisit(links[0], peer) })
 			f.Pods = slices.ContainsFunc(list, func(b blocked) bool { return b.isForOwnPods() })
 			f.IPv4 = set.table.Family == nftables.TableFamilyIPv4

@@ -148,6 +148,9 @@ func (p Port) needs(links []Link) (list []need) {
 	default:
 		n := incoming(links[0], family, p.Protocol, p.Number, "packets from other machines to "+name)
 		n.source, n.destination = single(p.From), single(p.Address)
+		if p.Protocol == "udp" {
+			n.fromPort = p.Number // gossip and WireGuard send from their own ports
+		}
 		out := n.sent() // the other machines are assumed to use the same port
 		out.what = "packets to " + name + " of other machines"
 		list = append(list, n, n.answer(), out)
@@ -157,7 +160,7 @@ func (p Port) needs(links []Link) (list []need) {
 
 var protocols = map[string]byte{"tcp": unix.IPPROTO_TCP, "udp": unix.IPPROTO_UDP, "ipv6-icmp": unix.IPPROTO_ICMPV6}
 
-// clientPort is a typical source port. Gossip and WireGuard send from their own ports, but a NAT may change those.
+// clientPort is a typical source port.
 const clientPort = 50000
 
 func incoming(link Link, family byte, protocol string, port uint16, what string) need {

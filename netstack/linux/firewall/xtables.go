@@ -11,7 +11,7 @@ import (
 // matchXT tests matches of iptables that have no nftables expression.
 func (p packet) matchXT(m *expr.Match) answer {
 	switch m.Name {
-	case "limit", "hashlimit", "iprange":
+	case "limit", "hashlimit", "iprange", "set": // an ipset usually lists addresses
 		return likely
 	case "hl": // rules for neighbour discovery ask for its hop limit
 		if p.protocol == unix.IPPROTO_ICMPV6 {

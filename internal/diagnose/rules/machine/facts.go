@@ -23,6 +23,7 @@ type Links struct {
 	// Unencrypted lists all other machines if WireGuard is off here although nobody has turned it off. NoWireGuard says why.
 	Unencrypted []string
 	NoWireGuard string
+	IsPortTaken bool
 
 	Misdirected []Misdirected
 
