@@ -20,7 +20,7 @@ var essential = []string{
 	"spec.containers.*.security.noNetwork", "spec.require.*", "spec.exclude.*", "spec.apart", pod.FieldPortRanges, "spec.ports.*.lastPort",
 	"spec.routes.*.allow", "spec.routes.*.auth.basic", "spec.routes.*.auth.forward", "spec.routes.*.auth.copyHeaders",
 	"spec.routes.*.stripPath", "spec.routes.*.https.enabled", "spec.https.enabled", "spec.tls.passthrough", "spec.to.outside",
-	"spec.redirects.*.exact",
+	"spec.redirects.*.exact", "spec.routes.*.auth.askFirst",
 }
 
 // restrict records a setting that restricts a service. Its field can't be essential, because it also holds Docker's defaults.

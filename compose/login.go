@@ -49,9 +49,13 @@ func (o *routeOptions) forwardAuth(p *conversion, address string) bool {
 		return false
 	}
 
-	o.login = found[0]
-	o.optional = o.optional || o.login.service != u.Hostname()
-	o.set("auth.forward", api.Str(o.login.address()+u.RequestURI()))
+	target := api.Str(found[0].address() + u.RequestURI())
+	if o.fields.Has("auth.forward") && o.fields["auth.forward"] != target {
+		o.check(!o.fields.Has("auth.copyHeaders"), "only the last of several forwardAuth can pass headers on")
+		o.fields["auth.askFirst"] = api.List(append(o.fields.Strings("auth.askFirst"), o.fields.String("auth.forward"))...)
+	}
+	o.fields["auth.forward"], o.logins = target, append(o.logins, found[0])
+	o.optional = o.optional || found[0].service != u.Hostname() || o.fields.Has("auth.askFirst")
 	return true
 }
 

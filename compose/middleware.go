@@ -50,7 +50,7 @@ type routeOptions struct {
 
 	scope     proxy.Scope // only for Traefik
 	redirects []redirect
-	login     login // zero without forward authentication
+	logins    []login // in the order in which they are asked
 }
 
 func newRouteOptions(prefix string) *routeOptions {
@@ -291,8 +291,8 @@ func (o *routeOptions) write(p *conversion, site api.Fields, at string) {
 			site[at+"."+path] = value
 		}
 	}
-	if o.login.service != "" {
-		o.login.prepare(p)
+	for _, l := range o.logins {
+		l.prepare(p)
 	}
 	if o.stsSeconds != "" && o.stsSeconds != "0" {
 		site[at+".headers.response.Strict-Transport-Security"] = api.Str("max-age=" + o.stsSeconds + o.stsOptions)

@@ -151,6 +151,25 @@ func TestALoginIsTheOneServiceThatTheProxyFindsByItsName(t *testing.T) {
 	}
 }
 
+func TestARouteAsksSeveralLoginsInTheirOrder(t *testing.T) {
+	const logins = "M.ban.forwardauth.address=http://proxy/ban; " +
+		"M.sso.forwardauth.address=http://web/; M.sso.forwardauth.authResponseHeaders=A"
+	for list, want := range map[string]string{"ban,sso": `["proxy:80/ban"]"web:80/"`, "sso,sso": `"web:80/"`, "sso,ban": ""} {
+		labels := strings.NewReplacer("M.", middlewares, "; ", ", ").Replace(logins)
+		p, err := read(t, fmt.Sprintf(`proxy: {image: a}, web: {image: a, expose: [80], labels: [%s,
+  'traefik.http.routers.a.rule=Host("a.test")', "traefik.http.routers.a.middlewares=%s"]}`, labels, list), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		f := p.Objects[siteKey("p", "a.test")]
+		got := f["spec.routes.all--paths.auth.askFirst"] + f["spec.routes.all--paths.auth.forward"]
+		if got != want || (want == "") != (f == nil) {
+			t.Errorf("%s: the site asks %s, want %s; left out: %q", list, got, want, p.Omitted)
+		}
+	}
+}
+
 func TestCertificatesUseTheAddressOfTheSharedProxy(t *testing.T) {
 	const resolver = "--certificatesResolvers.le.acme."
 	traefik := behindTraefik("traefik.http.routers.a.tls: true", "", resolver+"email=traefik@a.test")

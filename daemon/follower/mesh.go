@@ -56,8 +56,8 @@ func portsBehind(s site.Site) (list []servicePort) {
 		for _, b := range r.Backends {
 			add(s.Namespace, b.Service, r.Port)
 		}
-		if r.Options != nil && r.Options.Forward != nil {
-			add(r.Options.Forward.Namespace, r.Options.Forward.Service, r.Options.Forward.Port)
+		for _, to := range r.Options.Forwards() {
+			add(to.Namespace, to.Service, to.Port)
 		}
 	}
 	return list

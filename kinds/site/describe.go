@@ -67,7 +67,11 @@ func admitted(o *routing.Options) (clause string) {
 		clause += " for the users in secret " + o.Basic.Secret
 	}
 	if o.Forward != nil && o.Redirect == nil {
-		clause += " if " + o.Forward.Service + " consents"
+		var consents []string
+		for _, to := range o.Forwards() {
+			consents = append(consents, to.Service+" consents")
+		}
+		clause += " if " + strings.Join(consents, " and ")
 	}
 	return clause
 }

@@ -65,9 +65,10 @@ func portsAsked(site *lifecycle.Object, of api.Key) (ports []string) {
 		}
 	}
 	for _, at := range places(site.Fields) {
-		to, _ := parseForward(site.Fields.String(at + ".auth.forward"))
-		if to.Service == of.Name && cmp.Or(to.Namespace, site.Key.Namespace) == of.Namespace {
-			ports = append(ports, to.Port)
+		for _, text := range asked(site.Fields, at+".auth") {
+			if to := forwardOf(site.Key, text); to.Service == of.Name && to.Namespace == of.Namespace {
+				ports = append(ports, to.Port)
+			}
 		}
 	}
 	return ports

@@ -30,11 +30,13 @@ func TestAnUndeclaredPortOfAMachineNeedsPrivilegeInAnyOrder(t *testing.T) {
 		declares = edit("Service", api.Fields{"spec.select.app": `"hub"`, "spec.ports.a.port": "81"})
 		route    = edit("Site", api.Fields{"spec.to": `"hub:81"`})
 		login    = edit("Site", api.Fields{"spec.to": `"web:80"`, "spec.auth.forward": `"hub:81/"`})
+		first    = edit("Site", api.Fields{"spec.to": `"web:80"`, "spec.auth.forward": `"web:80/"`, "spec.auth.askFirst": `["hub:81/"]`})
 	)
 	const said = "leads to port 81 of a machine"
 
 	for i, edits := range [][]lifecycle.Edited{
 		{hub, anyPort, route}, {hub, anyPort, login}, {hub, route, anyPort}, {hub, declares}, {hub, declares, route, anyPort},
+		{hub, anyPort, first},
 	} {
 		if why := privilege(lastOf(edits...)); !strings.Contains(why, said) {
 			t.Errorf("case %d: got %q", i, why)
@@ -51,6 +53,13 @@ func TestAnUndeclaredPortOfAMachineNeedsPrivilegeInAnyOrder(t *testing.T) {
 		if got := warn(lastOf(edits...)); len(got) != 1 || !strings.Contains(got[0], said) {
 			t.Errorf("case %d warns of %q", i, got)
 		}
+	}
+}
+
+func TestAskingAnotherNamespaceFirstNeedsPrivilege(t *testing.T) {
+	site := edit("Site", api.Fields{"spec.to": `"web:80"`, "spec.auth.forward": `"web:80/"`, "spec.auth.askFirst": `["ban.edge:80/"]`})
+	if why, want := privilege(lastOf(site)), "sends requests to namespace edge"; !strings.Contains(why, want) {
+		t.Errorf("got %q, want %q", why, want)
 	}
 }
 

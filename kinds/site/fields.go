@@ -51,6 +51,13 @@ func optionFields() []api.Field {
 		fields[i].Since = features.Traffic
 	}
 	fields = slices.Concat(fields, hostingFields("spec"), hostingFields("spec.routes.*"))
+	for _, at := range []string{"spec", "spec.routes.*"} {
+		fields = append(fields, api.Field{
+			Path: at + ".auth.askFirst", Type: api.TypeStrings, Since: features.Guest,
+			Doc: "Further deployments or services that must admit each request, such as a list of banned addresses. They are written " +
+				"like forward, and asked before it, in this order. The pod gets none of their headers.",
+		})
+	}
 	return append(fields, api.Field{
 		Path: groupRedirects + ".*.exact", Type: api.TypeBool, Since: features.Hosting,
 		Doc: "Whether the redirect applies to its path alone, and not to those below. It then comes before all routes.",

@@ -81,8 +81,10 @@ func unmetNeed(s *lifecycle.Scene, o *lifecycle.Object, r Route) (f finding.Find
 			}, true
 		}
 	}
-	if to := options.Forward; to != nil {
-		return forwardDown(s, o.Key, to.Namespace, end{to.Service, to.Port})
+	for _, to := range options.Forwards() {
+		if f, down := forwardDown(s, o.Key, to.Namespace, end{to.Service, to.Port}); down {
+			return f, true
+		}
 	}
 	return f, false
 }

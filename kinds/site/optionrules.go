@@ -196,9 +196,18 @@ func routeAt(f api.Fields, path string) (at string) {
 
 func authRules(f api.Fields, auth string, add api.Report) {
 	secretRule(f, auth+".basic", add)
-	if _, ok := parseForward(f.String(auth + ".forward")); f.Has(auth+".forward") && !ok {
-		add(auth+".forward", "%q is not a path at a deployment or service; write NAME:PORT/PATH, as in login:http/verify",
-			f.String(auth+".forward"))
+
+	const wanted = "a path at a deployment or service; write NAME:PORT/PATH, as in login:http/verify"
+	isForward := func(text string) bool {
+		_, ok := parseForward(text)
+		return ok
+	}
+	if f.Has(auth+".forward") && !isForward(f.String(auth+".forward")) {
+		add(auth+".forward", "%q is not %s", f.String(auth+".forward"), wanted)
+	}
+	listRule(f, auth+".askFirst", isForward, wanted, add)
+	if f.Has(auth+".askFirst") && !f.Has(auth+".forward") {
+		add(auth+".askFirst", "these are asked before the service in forward; name the last one there")
 	}
 	if f.Bool(auth+".none") && (f.Has(auth+".basic") || f.Has(auth+".forward")) {
 		add(auth, "auth has none and a way to authenticate; choose one")

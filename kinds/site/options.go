@@ -44,9 +44,11 @@ func Options(site api.Key, f api.Fields, r Route) *routing.Options {
 		o.Basic = &routing.Basic{Secret: f.String(auth + ".basic")}
 	}
 	if f.Has(auth + ".forward") {
-		forward, _ := parseForward(f.String(auth + ".forward")) // if it is invalid, nothing answers, and nobody is admitted
-		forward.Namespace, forward.Copy = cmp.Or(forward.Namespace, site.Namespace), f.Strings(auth+".copyHeaders")
-		o.Forward = &forward
+		o.Forward = new(forwardOf(site, f.String(auth+".forward")))
+		o.Forward.Copy = f.Strings(auth + ".copyHeaders")
+		for _, text := range f.Strings(auth + ".askFirst") {
+			o.AskFirst = append(o.AskFirst, forwardOf(site, text))
+		}
 	}
 
 	if reflect.ValueOf(o).IsZero() {
@@ -103,6 +105,21 @@ func Ranges(f api.Fields, path string) (list routing.Ranges) {
 		list = append(list, p)
 	}
 	return list
+}
+
+// asked returns the services that an auth asks about each request, as it writes them.
+func asked(f api.Fields, auth string) []string {
+	if !f.Has(auth + ".forward") {
+		return nil
+	}
+	return append(f.Strings(auth+".askFirst"), f.String(auth+".forward"))
+}
+
+// forwardOf returns the service that a site names. If the text is invalid, nothing answers, and nobody is admitted.
+func forwardOf(site api.Key, text string) routing.Forward {
+	to, _ := parseForward(text)
+	to.Namespace = cmp.Or(to.Namespace, site.Namespace)
+	return to
 }
 
 // parseForward reads NAME[.NAMESPACE]:PORT[/PATH].

@@ -68,6 +68,8 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 		`redirects: {a: {path: /a, to: "/b?c"}}`:                         "no query",
 		`auth: {basic: "ada:secret"}`:                                    "the name of a secret",
 		`auth: {forward: "http://login/v"}`:                              "NAME:PORT/PATH",
+		`auth: {forward: "a:80/", askFirst: ["http://ban/"]}`:            "NAME:PORT/PATH",
+		`auth: {askFirst: ["ban:80/"]}`:                                  "name the last one there",
 		`auth: {copyHeaders: [User]}`:                                    "set that too",
 		`headers: {request: {Content-Length: "1"}}`:                      "sets this header itself",
 		`headers: {request: {Host: "a b"}}`:                              "not the name of a host",

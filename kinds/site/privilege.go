@@ -27,9 +27,10 @@ func privilege(d *lifecycle.Draft, r lifecycle.Edited) string {
 	}
 
 	for _, at := range places(r.After) {
-		path := at + ".auth.forward"
-		if to, _ := parseForward(r.After.String(path)); r.After[path] != r.Before[path] && to.Namespace != "" && to.Namespace != r.Key.Namespace {
-			return fmt.Sprintf("%s sends requests to namespace %s", r.Key, to.Namespace)
+		for _, text := range asked(r.After, at+".auth") {
+			if to := forwardOf(r.Key, text); to.Namespace != r.Key.Namespace && !slices.Contains(asked(r.Before, at+".auth"), text) {
+				return fmt.Sprintf("%s sends requests to namespace %s", r.Key, to.Namespace)
+			}
 		}
 	}
 

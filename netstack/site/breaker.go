@@ -149,8 +149,8 @@ func (bs *breakers) prune(sites []Site, endpoints Endpoints) {
 		for _, r := range s.Routes {
 			v := visit{site: s.Key, route: &r}
 			keep(v)
-			if r.Options != nil && r.Options.Forward != nil {
-				keep(v.authentication())
+			for _, to := range r.Options.Forwards() {
+				keep(v.authentication(to))
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/netstack/site/internal/filter"
 	"starling.dev/starling/netstack/site/internal/forward"
@@ -115,8 +116,8 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		return
 	}
 
-	ask := func(w http.ResponseWriter, r *http.Request) (*forward.Response, error) {
-		answer, a, err := h.ask(w, r, v.authentication())
+	ask := func(w http.ResponseWriter, r *http.Request, to routing.Forward) (*forward.Response, error) {
+		answer, a, err := h.ask(w, r, v.authentication(to))
 		if err == nil {
 			h.attempts.end(a)
 		}
@@ -145,9 +146,8 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 // authTimeout is the timeout for the service of forward authentication.
 const authTimeout = 10 * time.Second
 
-// authentication returns the visit to the service of the route's forward authentication.
-func (v visit) authentication() visit {
-	f := v.route.Options.Forward
+// authentication returns the visit to a service of the route's forward authentication.
+func (v visit) authentication(f routing.Forward) visit {
 	route := Route{Path: "auth", Port: f.Port, Backends: []Backend{{f.Service, 1}}, Timeout: authTimeout, Retries: v.route.Retries}
 	v.site, v.route = api.Key{Kind: "Service", Namespace: f.Namespace, Name: f.Service}, &route
 	return v

@@ -178,6 +178,19 @@ func TestForwardAuthentication(t *testing.T) {
 	f.expect(f.send("GET a/open", "Remote-User: admin", "Remote.User: admin"), 200, "!admin")
 }
 
+func TestEachServiceOfForwardAuthenticationMustConsent(t *testing.T) {
+	ask := func(first, last string) routing.Options {
+		return routing.Options{AskFirst: []routing.Forward{{Service: first, Target: "/"}}, Forward: &routing.Forward{Service: last, Target: "/"}}
+	}
+	f := newFront(t, named("a", nil, with("/first", ask("login", "web")), with("/last", ask("web", "login")), with("/", ask("gone", "web"))))
+
+	for _, path := range []string{"/first", "/last"} {
+		f.expect(f.send("GET a"+path, "Cookie: good"), 200, "!Remote-User")
+		f.expect(f.send("GET a"+path), 302, "https://login.example/")
+	}
+	f.expect(f.send("GET a/", "Cookie: good"), 503)
+}
+
 // Servers differ in how they read a path.
 func TestNoSpellingOfAPathAvoidsItsGuard(t *testing.T) {
 	closed := routing.Options{Allow: ranges("10.0.0.0/8")}

@@ -137,8 +137,8 @@ func routedPortsOf(sites []site.Site) routedPorts {
 					add(backendName{s.Namespace, b.Service}, r.Port)
 				}
 			}
-			if o := r.Options; o != nil && o.Forward != nil {
-				add(backendName{o.Forward.Namespace, o.Forward.Service}, o.Forward.Port)
+			for _, to := range r.Options.Forwards() {
+				add(backendName{to.Namespace, to.Service}, to.Port)
 			}
 		}
 	}

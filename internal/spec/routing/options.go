@@ -27,7 +27,9 @@ type Options struct {
 	// Reserved lists the headers that only authentication may set. It is the same for all routes of a site, since they may share pods.
 	Reserved []string `json:",omitempty"`
 	Basic    *Basic   `json:",omitempty"`
-	Forward  *Forward `json:",omitempty"`
+	// AskFirst lists the services that must consent before Forward is asked. It is empty without Forward.
+	AskFirst []Forward `json:",omitempty"`
+	Forward  *Forward  `json:",omitempty"`
 	// Strip is removed from the beginning of the path. It has no slash at its end.
 	Strip string `json:",omitempty"`
 	// RequestHeaders is like ResponseHeaders.
@@ -40,6 +42,14 @@ type Options struct {
 // Guarded reports whether the options refuse some visitors. o may be nil.
 func (o *Options) Guarded() bool {
 	return o != nil && (len(o.Allow) > 0 || o.Basic != nil || o.Forward != nil)
+}
+
+// Forwards returns the services that are asked about each request, in their order. o may be nil.
+func (o *Options) Forwards() []Forward {
+	if o == nil || o.Forward == nil {
+		return nil
+	}
+	return append(slices.Clip(o.AskFirst), *o.Forward)
 }
 
 // Redirect sends visitors elsewhere.

@@ -9,7 +9,7 @@ import (
 )
 
 // askForConsent does forward authentication. A status of 200 to 299 admits the request, and any other response goes to the visitor.
-func askForConsent(w http.ResponseWriter, r *http.Request, f *routing.Forward, v Visit) (ok bool) {
+func askForConsent(w http.ResponseWriter, r *http.Request, f routing.Forward, v Visit) (ok bool) {
 	question := &http.Request{
 		Method: http.MethodGet, Host: f.Service, RequestURI: f.Target, URL: &url.URL{Path: f.Target}, Header: r.Header.Clone(),
 		Proto: r.Proto, ProtoMajor: r.ProtoMajor, ProtoMinor: r.ProtoMinor,
@@ -23,7 +23,7 @@ func askForConsent(w http.ResponseWriter, r *http.Request, f *routing.Forward, v
 	question.Header.Set("X-Forwarded-Method", r.Method)
 	question.Header.Set("X-Forwarded-Uri", r.RequestURI)
 
-	answer, err := v.Ask(w, question.WithContext(r.Context()))
+	answer, err := v.Ask(w, question.WithContext(r.Context()), f)
 	if err != nil {
 		Fail(w, r, v.ErrorPage, http.StatusServiceUnavailable, "the service for authentication does not answer")
 		return false

@@ -28,8 +28,8 @@ type Visit struct {
 	// FromPod says that the client is a pod, which has one address and not a network of them.
 	FromPod bool
 	Began   time.Time
-	// Ask sends a request to the service of forward authentication. Its response is for w.
-	Ask func(w http.ResponseWriter, r *http.Request) (*forward.Response, error)
+	// Ask sends a request to a service of forward authentication. Its response is for w.
+	Ask func(w http.ResponseWriter, r *http.Request, to routing.Forward) (*forward.Response, error)
 	// ErrorPage is that of the site, or nil.
 	ErrorPage *routing.Page
 }
@@ -65,8 +65,10 @@ func (f *Filters) Serve(w http.ResponseWriter, r *http.Request, o *routing.Optio
 	if o.Basic != nil && !f.passwords.authenticate(w, r, o.Basic, v) {
 		return
 	}
-	if o.Forward != nil && !askForConsent(w, r, o.Forward, v) {
-		return
+	for _, to := range o.Forwards() {
+		if !askForConsent(w, r, to, v) {
+			return
+		}
 	}
 
 	if o.Strip != "" && !strip(w, r, o.Strip) {

@@ -12,7 +12,7 @@ const grantHelp = `Beside the cases in docs/guide/security.md#allow-what-equals-
   - mount or snapshot a volume of a privileged workload, or add its secret to a spec;
   - use the secret registries or log-shipping;
   - skip steps;
-  - set a site's tls.default or tls.acme.trust, or its auth.forward to another namespace;
+  - set a site's tls.default or tls.acme.trust, or its auth.forward or auth.askFirst to another namespace;
   - set the server or resolvers of tls.acme.dns, and add hosts or a first secret if that server has no secret;
   - lead a Service, or a site by an unnamed port, to a pod in the machine's network.
 
