@@ -47,7 +47,7 @@ func fitSite(t *rapid.T, f api.Fields) {
 func fitRouteOptions(f api.Fields, at string) {
 	valid := map[string]string{
 		".allow": api.List("10.0.0.0/8", "::1"), ".auth.basic": api.Str("users"), ".auth.copyHeaders": api.List("Remote-User"),
-		".https.trust": api.Str("authority"), ".compressExcept": api.List("text/csv"),
+		".https.trust": api.Str("authority"), ".compressExcept": api.List("text/csv"), ".auth.askFirst": api.List("bouncer:http/check"),
 		".rateLimit.per": api.Duration(1e9), ".rateLimit.burst": "5",
 		".cors.methods": api.List("PUT"), ".cors.headers": api.List("Authorization"), ".cors.expose": api.List("Etag"),
 	}
