@@ -122,8 +122,9 @@ func (p *conversion) caddyOptions(service, site string) (*routeOptions, []string
 		}
 	}
 
-	asksForPassword := hasSetting(labels, site+".basic_auth") || hasSetting(labels, site+".basicauth")
-	options.check(!asksForPassword || len(options.users) > 0, "basic_auth has no users")
+	hasNew, hasOld := hasSetting(labels, site+".basic_auth"), hasSetting(labels, site+".basicauth")
+	options.check(!hasNew || !hasOld, "both basic_auth and basicauth ask for a password") // Caddy admits only the users of both
+	options.check((!hasNew && !hasOld) || len(options.users) > 0, "basic_auth has no users")
 	return options, used
 }
 

@@ -39,6 +39,26 @@ func (c closedPath) close() {
 	}
 	fields[at+".path"], fields[at+".allow"] = api.Str(c.path.Text), api.List(denyAll)
 	fields[at+".to"], fields[at+".noTimeout"] = fields[routes[0].At+".to"], "true"
+	c.report()
+}
+
+// closeRoute makes the path's own route refuse all visitors.
+func (c closedPath) closeRoute() {
+	fields := c.at.of.Objects[siteKey(c.at.of.Namespace, c.host)]
+	at := routeForAll
+	if c.path.Text != "/" {
+		at = routeAt(fields, c.path.Text)
+	}
+
+	fields[at+".to"] = cmp.Or(fields[at+".to"], fields[site.Routes(fields)[0].At+".to"])
+	fields[at+".path"], fields[at+".allow"] = api.Str(c.path.Text), api.List(denyAll)
+	if at == routeForAll {
+		delete(fields, "spec.to")
+	}
+	c.report()
+}
+
+func (c closedPath) report() {
 	c.at.omit(c.label, "%s%s answers 403, so that no other service gets these requests; to serve them, write a Site", c.host, c.path.Text)
 }
 
@@ -82,7 +102,29 @@ func (r *routers) closeLostPaths(at place, heir *routers, router string) bool {
 	return true
 }
 
-// closeLostBlocks does the same for the site of a block of Caddy, and the other blocks for its host that are left out.
+// closeRequests closes all that the routes of a service would get from a router that is left out, even a whole route.
+func (r *routers) closeRequests(at place, heir *routers, router string) {
+	rule := r.rule(router)
+	for _, route := range heir.routes {
+		_, covers := heir.overlaps(route.router, r, router)
+		if covers && heir.priority(route.router) > r.priority(router) {
+			continue // Traefik gives it these requests, too
+		}
+
+		prefix := cmp.Or(route.prefix, "/")
+		if rule.MayTake(route.host, prefix) {
+			closedPath{at, router + ".rule", route.host, proxy.Path{Text: prefix}}.closeRoute()
+			continue
+		}
+		for _, path := range rule.Paths() {
+			if strings.HasPrefix(path.Text, prefix) && rule.MayTake(route.host, path.Text) {
+				closedPath{at, router + ".rule", route.host, path}.close()
+			}
+		}
+	}
+}
+
+// closeLostBlocks does what closeLostPaths does for the site of a block of Caddy, and the other blocks for its host that are left out.
 func (s *service) closeLostBlocks(block, host string) {
 	for _, name := range s.proxies.withRoutes(s.source) {
 		labels := s.proxies.routers[name].labels

@@ -97,13 +97,25 @@ func (r *routers) refuseIfLost(at place, router string) {
 		if !slices.ContainsFunc(heir.routes, sharesHost) {
 			continue
 		}
-		if loses || (!guards && !r.closeLostPaths(at, heir, router)) {
-			at.refuse(router, "a site has no counterpart for this router, and one of service %s would serve its requests without %s; "+
-				"remove the labels, and write a Site with auth or allow (see `peer explain site`)",
-				name, cmp.Or(r.labels[router+".middlewares"], "the checks of its rule or its service"))
-			return
+		if !loses && (guards || r.closeLostPaths(at, heir, router)) {
+			continue
 		}
+		if r.defaulted[router] != nil || r.isCutOffByBridge(at.of.proxies) { // earlier releases accept the project
+			r.closeRequests(at, heir, router)
+			continue
+		}
+
+		at.refuse(router, "a site has no counterpart for this router, and one of service %s would serve its requests without %s; "+
+			"remove the labels, and write a Site with auth or allow (see `peer explain site`)",
+			name, cmp.Or(r.labels[router+".middlewares"], "the checks of its rule or its service"))
+		return
 	}
+}
+
+// isCutOffByBridge reports whether either the service or the proxies are on Docker's bridge, but not both.
+func (r *routers) isCutOffByBridge(all *proxies) bool {
+	onSameSide := func(c proxy.Container) bool { return c.IsOnBridge() == r.onBridge }
+	return len(all.containers) > 0 && !slices.ContainsFunc(all.containers, onSameSide)
 }
 
 // guards reports whether a router could refuse visitors.

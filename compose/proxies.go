@@ -115,17 +115,21 @@ func (all *proxies) withRoutes(own *types.Project) []string {
 	})
 }
 
-// findContainers returns the selected services that match, or for a project without any, the matching ones of other profiles.
+// findContainers returns the selected services that match. If no project has one, it returns the matching ones of other profiles, and
+// those of the first project last: a shared proxy is more likely to run than one that this project leaves out.
 func findContainers(projects []*conversion, matches func(proxy.Container) bool) (found []proxy.Container) {
 	for _, p := range projects {
-		list := containersAmong(p, p.source.Services, matches)
-		if len(list) == 0 {
-			list = containersAmong(p, p.source.DisabledServices, matches)
-			for i, c := range list {
-				list[i].Service.Environment, list[i].Unreadable = p.environmentOf(c.Service)
-			}
+		found = append(found, containersAmong(p, p.source.Services, matches)...)
+	}
+	if len(found) > 0 {
+		return found
+	}
+
+	for _, p := range slices.Concat(projects[1:], projects[:1]) {
+		for _, c := range containersAmong(p, p.source.DisabledServices, matches) {
+			c.Service.Environment, c.Unreadable = p.environmentOf(c.Service)
+			found = append(found, c)
 		}
-		found = append(found, list...)
 	}
 	return found
 }

@@ -75,7 +75,7 @@ type Project struct {
 	unread map[string]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
 	superseded map[api.Key]api.Key
-	// proxyProject is the value of proxyVariable, or nil if it is not set.
+	// proxyProject is the value of proxyVariable, "" for noProxy, or nil if it is empty or not set.
 	proxyProject *string
 	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
 	restrictions []string
@@ -223,6 +223,7 @@ func (p *conversion) convert(without []string) error {
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
 	p.separated = isSeparated(p.source)
+	refuseMissingSecrets(p)
 	tryOptionalRouters(p)
 	copied := p.source.WithServicesDisabled()
 	for _, name := range copied.ServiceNames() {
@@ -230,6 +231,7 @@ func (p *conversion) convert(without []string) error {
 		s.convert()
 	}
 	finishSites(p)
+	noteSharedSecrets(p)
 	p.joinGuests()
 	p.overlapOnVolumes()
 	p.describeServices()

@@ -28,6 +28,11 @@ type routers struct {
 	access   map[string]proxy.Access // by router
 	foreign  []string                // the routers that don't lead straight to this service
 	ruleless map[string]string       // why a router has no rule, not even a default one
+	// defaulted holds the proxy whose defaultRule a router has.
+	defaulted map[string]*proxy.Traefik
+	// unlabelled says that only the lack of a label of Traefik keeps the service from getting a default rule.
+	unlabelled bool
+	onBridge   bool // see [proxy.Container.IsOnBridge]
 
 	converted []string    // the routers that sites replace
 	routes    []hostRoute // those that they have made
@@ -40,18 +45,19 @@ type hostRoute struct{ router, host, prefix string }
 func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
 	written := labelsOf(c.Service)
 	r := &routers{labels: proxy.Fold(written), implicit: c.Service.Name + "-" + c.Project.Name, access: map[string]proxy.Access{}}
-	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(written) != "" })
-	r.ignored = len(readers) == 0
-	defaulted := r.addDefaultRules(c, readers)
+	seen := c.WithComposeLabels(written)
+	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(seen) != "" })
+	r.ignored, r.onBridge = len(readers) == 0, c.IsOnBridge()
+	r.addDefaultRules(c, readers)
 
 	for _, router := range r.names() {
 		if r.ignored {
-			r.access[router] = proxy.Access{Private: true, Closed: traefiks[0].Ignores(written)}
+			r.access[router] = proxy.Access{Private: true, Closed: traefiks[0].Ignores(seen)}
 			continue
 		}
 
 		through := readers
-		if t := defaulted[router]; t != nil {
+		if t := r.defaulted[router]; t != nil {
 			through = []*proxy.Traefik{t}
 		}
 		r.access[router] = accessThrough(through, r.labels.Below(router), c)
@@ -64,13 +70,18 @@ func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
 	return r
 }
 
-// addDefaultRules gives the routers without a rule that of the first proxy with a defaultRule, and returns that proxy by router.
-func (r *routers) addDefaultRules(c proxy.Container, readers []*proxy.Traefik) map[string]*proxy.Traefik {
-	defaulted := map[string]*proxy.Traefik{}
-	r.ruleless = map[string]string{}
+// addDefaultRules gives the routers without a rule that of the first proxy with a defaultRule. A service without any label of Traefik
+// gets none: nothing shows that it is meant to be public.
+func (r *routers) addDefaultRules(c proxy.Container, readers []*proxy.Traefik) {
+	r.defaulted, r.ruleless = map[string]*proxy.Traefik{}, map[string]string{}
 	first := slices.IndexFunc(readers, (*proxy.Traefik).HasDefaultRule)
+	list := r.httpRouters(c, first >= 0)
+	if !hasSetting(r.labels, "traefik.") {
+		r.unlabelled = len(list) > 0 && !c.IsTraefik()
+		return
+	}
 
-	for _, router := range r.httpRouters(c, first >= 0) {
+	for _, router := range list {
 		if r.ignored || r.labels[router+".rule"] != "" {
 			continue
 		}
@@ -84,9 +95,8 @@ func (r *routers) addDefaultRules(c proxy.Container, readers []*proxy.Traefik) m
 			r.ruleless[router] = fmt.Sprintf("it has no rule, and the defaultRule of service %s %v; add a rule", readers[first].Name(), err)
 			continue
 		}
-		r.labels[router+".rule"], defaulted[router] = rule, readers[first]
+		r.labels[router+".rule"], r.defaulted[router] = rule, readers[first]
 	}
-	return defaulted
 }
 
 // httpRouters returns the routers for HTTP in the labels, or else the one that Traefik makes up. It makes one for any container whose

@@ -16,14 +16,21 @@ import (
 // proxyVariable names the project of a proxy that several projects share, and those with its middlewares, with commas between them.
 const proxyVariable = "PROXY_PROJECT"
 
+// noProxy is the value of proxyVariable that ends the dependency on a proxy. An empty one can't, since CI exports unset variables so.
+const noProxy = "none"
+
 // inventoryProxy is the field of the inventory that has the value of proxyVariable in the last apply.
 const inventoryProxy = "spec.values.proxy"
 
 // loadShared loads the projects that proxyVariable names. They are only read: no object comes from them. Files that use the variable
 // may have their own meaning for it, so for them a value that names no proxy counts as none.
 func (p *conversion) loadShared(ctx context.Context, o Options) error {
-	value, isSet := p.source.Environment[proxyVariable]
-	if !isSet {
+	value := strings.TrimSpace(p.source.Environment[proxyVariable])
+	switch value {
+	case "":
+		return nil
+	case noProxy:
+		p.proxyProject = new("")
 		return nil
 	}
 
@@ -40,12 +47,8 @@ func (p *conversion) loadShared(ctx context.Context, o Options) error {
 	return fmt.Errorf("%s: %w", proxyVariable, err)
 }
 
-// loadProxy loads the projects in a list. Unless that is empty, one of them or this project must have a proxy.
+// loadProxy loads the projects in a list. One of them or this project must have a proxy.
 func (p *conversion) loadProxy(ctx context.Context, o Options, list string) error {
-	if list == "" {
-		return nil
-	}
-
 	for path := range strings.SplitSeq(list, ",") {
 		path = strings.TrimSpace(path)
 		if !filepath.IsAbs(path) {
@@ -87,6 +90,7 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 	}
 
 	other := newConversion(p.computer)
+	other.vars.marksSecrets = true
 	if err := other.load(ctx, o); err != nil {
 		return fmt.Errorf("%s: %w", strings.Join(o.Files, ", "), err)
 	}
@@ -94,6 +98,8 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 		return fmt.Errorf("%s needs %s, which may restrict the routes; set it in the .env of that project, if only to an empty value",
 			o.Files[0], strings.Join(missing, ", "))
 	}
+	other.vars.collect(other.source)
+	other.markPassedSecrets()
 
 	isSame := func(known *conversion) bool { return known.dir == other.dir && known.source.Name == other.source.Name }
 	if !slices.ContainsFunc(p.withShared(), isSame) {
@@ -109,14 +115,10 @@ func resolved(from computer.Access, path string) string {
 	return path
 }
 
-// missing returns the variables that are empty because they are not set. An empty password or token admits nobody, so those don't count.
+// missing returns the variables that are empty because they are not set. Secrets don't count: see refuseMissingSecrets.
 func (v *variables) missing() []string {
 	names := slices.Concat(slices.Collect(maps.Values(v.lacks))...)
-	for name, given := range v.given {
-		if given == "" && name == strings.ToUpper(name) {
-			names = append(names, name)
-		}
-	}
+	names = slices.AppendSeq(names, maps.Keys(v.unset))
 	return unique(slices.DeleteFunc(names, confidential))
 }
 
@@ -145,7 +147,7 @@ func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields) (st
 			return "", err
 		case o != nil:
 			return "", fmt.Errorf("%s depends on the proxy in %s, and %s is not set; set it in .env, "+
-				"or empty it with %[3]s= to serve the routes without that proxy's guards", key, last, proxyVariable)
+				"or set %[3]s=%s to serve the routes without that proxy's guards", key, last, proxyVariable, noProxy)
 		}
 	}
 	return "", nil

@@ -114,9 +114,13 @@ func TestAnApplyThatLacksTheProxyProjectIsRefusedWhileSitesDependOnIt(t *testing
 		t.Errorf("deleting the project needs the variable: %v", err)
 	}
 
-	emptied, err := track(applied, proxyVariable+"=")
+	if _, err := track(applied, proxyVariable+"="); err == nil || !strings.Contains(err.Error(), proxyVariable+"=none") {
+		t.Errorf("with an empty variable: got %v, want a refusal that names the value none", err)
+	}
+
+	emptied, err := track(applied, proxyVariable+"=none")
 	if _, again := track(emptied.Objects, ""); err != nil || again != nil {
-		t.Errorf("with an empty variable: %v, and then without it: %v", err, again)
+		t.Errorf("with none: %v, and then without it: %v", err, again)
 	}
 
 	delete(applied, siteOfA)

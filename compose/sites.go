@@ -15,6 +15,9 @@ const assumedPublic = "so only the labels restrict the sites; if the proxy does 
 // emailVariable holds the address for certificates.
 const emailVariable = "ACME_EMAIL"
 
+// routeForAll is the route of a site for all paths that have no other.
+const routeForAll = "spec.routes.all--paths"
+
 // labels converts the labels of Traefik and Caddy to sites, and the others to labels of the pods.
 func (s *service) labels() {
 	all := map[string]string{}
@@ -32,6 +35,9 @@ func (s *service) labels() {
 		s.omit("labels."+router+".rule", "no site serves this router: %s", reason)
 		used = append(used, traefikRouter{s, own, router}.reported()...)
 	}
+	if own.unlabelled {
+		s.note("%s has no label of Traefik, so it gets no site from the defaultRule; for a public one, add traefik.enable=true", s.path)
+	}
 	for _, block := range caddyBlocks(own.labels) {
 		used = append(used, s.caddy(block, own.labels)...)
 	}
@@ -43,6 +49,7 @@ func (s *service) labels() {
 	for key, value := range own.labels {
 		if isOfCaddyBlock(key, value) {
 			all[key] = value
+			s.noteSecrets("labels."+key, value)
 		}
 	}
 
@@ -84,7 +91,6 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 	site, at := s.site(name, tls), "spec"
 
 	// The routers of a proxy are independent, so options go to a route that the others don't inherit from.
-	const whole = "spec.routes.all--paths"
 	if options.prefix != "" {
 		path := options.prefix
 		if options.directory {
@@ -93,8 +99,8 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 		at = routeAt(site, path)
 		site[at+".path"] = api.Str(path)
 		s.prefixes = append(s.prefixes, prefixRoute{siteKey(s.Namespace, name), at})
-	} else if options.inheritable() || site.Has(whole+".path") {
-		at, site[whole+".path"] = whole, api.Str("/")
+	} else if options.inheritable() || site.Has(routeForAll+".path") {
+		at, site[routeForAll+".path"] = routeForAll, api.Str("/")
 		delete(site, "spec.to") // a router without options must not open a way around them
 	}
 

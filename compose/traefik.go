@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,7 +54,11 @@ func (r traefikRouter) port() (port int, scheme string, used []string) {
 	for _, setting := range []string{"rule", "service", "entrypoints", "priority", "tls", "tls.certresolver"} {
 		used = append(used, r.name+"."+setting)
 	}
-	if ports := r.service.declaredPorts(); len(ports) > 0 {
+	ports := r.service.declaredPorts()
+	if r.defaulted[r.name] != nil { // Traefik also sees the ports of the image, which are more likely meant for it
+		ports = slices.DeleteFunc(slices.Clone(ports), r.service.isOnlyAtLoopback)
+	}
+	if len(ports) > 0 {
 		port = int(slices.Min(ports))
 	}
 
@@ -70,6 +75,23 @@ func (r traefikRouter) port() (port int, scheme string, used []string) {
 		}
 	}
 	return port, scheme, used
+}
+
+// isOnlyAtLoopback reports whether the files name a port of the service only to publish it at a loopback address.
+func (s *service) isOnlyAtLoopback(port uint16) bool {
+	written, found := s.source.AllServices()[s.in.Name], false
+	for _, p := range written.Ports {
+		if p.Target != uint32(port) {
+			continue
+		}
+		if !net.ParseIP(p.HostIP).IsLoopback() {
+			return false
+		}
+		found = true
+	}
+	return found && !slices.ContainsFunc(written.Expose, func(text string) bool {
+		return strings.TrimSuffix(text, "/tcp") == strconv.Itoa(int(port))
+	})
 }
 
 // options converts the middlewares of the router and its entry points, and the scheme of its service.

@@ -61,6 +61,10 @@ type variables struct {
 	templates, deployed map[string]string
 	// defaulted holds the variables that are not set, and have a default.
 	defaulted map[string]bool
+	// unset holds the variables that are empty because they are not set, if they are meant as variables.
+	unset map[string]bool
+	// marksSecrets gives a reference to every confidential variable without a value, so that its uses can be found.
+	marksSecrets bool
 	// ofIncludes holds the variables that are set for some included file.
 	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
@@ -77,7 +81,7 @@ type variables struct {
 func newVariables(project *Project, home string) variables {
 	return variables{
 		project: project, home: home, absolute: map[string]bool{}, lacks: map[string][]string{},
-		templates: map[string]string{}, defaulted: map[string]bool{}, deployed: map[string]string{},
+		templates: map[string]string{}, defaulted: map[string]bool{}, deployed: map[string]string{}, unset: map[string]bool{},
 		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
@@ -154,6 +158,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		value = v.supply(name)
 		if _, answered := v.used[name]; value == "" && !answered && isMeantAsVariable(name, text) {
 			v.last.lacks = append(v.last.lacks, name)
+			v.unset[name] = true
 		}
 		return value, value != ""
 	})
@@ -196,7 +201,7 @@ func (v *variables) collect(project *types.Project) {
 func (v *variables) supply(name string) string {
 	switch _, known := v.given[name]; {
 	case known || v.failed != nil:
-	case secretName().MatchString(name):
+	case secretName().MatchString(name), v.marksSecrets && confidential(name):
 		v.given[name] = referenceTo(name)
 		if other, set := v.secrets[name]; set {
 			delete(v.secrets, name)
@@ -323,6 +328,13 @@ func (s *service) plain(field string, words ...string) []string {
 		s.refuse(field, "%s is not set, and a generated or stored value works only in `environment`; set it in .env", m[1])
 		return nil
 	}
+	s.noteSecrets(field, words...)
+	return words
+}
+
+// noteSecrets reports the project's secrets in the words of a setting.
+func (s *service) noteSecrets(field string, words ...string) {
+	text := strings.Join(words, " ")
 	for _, secrets := range []map[string]string{s.vars.secrets, s.vars.fallback.secrets} {
 		for name, value := range secrets {
 			if len(value) >= minReplaced && strings.Contains(text, value) || slices.Index(words, value) > 0 {
@@ -330,5 +342,4 @@ func (s *service) plain(field string, words ...string) []string {
 			}
 		}
 	}
-	return words
 }

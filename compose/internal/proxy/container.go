@@ -48,6 +48,13 @@ func (c Container) hasDockerSocket() bool {
 	return slices.ContainsFunc(c.Service.Volumes, func(v types.ServiceVolumeConfig) bool { return path.Base(v.Target) == "docker.sock" })
 }
 
+// WithComposeLabels returns some labels together with those that Compose adds to the container.
+func (c Container) WithComposeLabels(labels map[string]string) map[string]string {
+	all := map[string]string{"com.docker.compose.service": c.Service.Name, "com.docker.compose.project": c.Project.Name}
+	maps.Copy(all, labels)
+	return all
+}
+
 // networkOwner returns the service whose network the container uses. That is mostly its own.
 func (c Container) networkOwner() types.ServiceConfig {
 	if name, shares := strings.CutPrefix(c.Service.NetworkMode, types.ServicePrefix); shares {
@@ -56,8 +63,15 @@ func (c Container) networkOwner() types.ServiceConfig {
 	return c.Service
 }
 
+// IsOnBridge reports whether the container is on Docker's default network, and so on none of a project.
+func (c Container) IsOnBridge() bool { return c.networkOwner().NetworkMode == "bridge" }
+
 // networks returns the names that the container's networks have in Docker.
 func (c Container) networks() (names []string) {
+	if c.IsOnBridge() {
+		return []string{"bridge"}
+	}
+
 	for key := range c.networkOwner().Networks {
 		names = append(names, c.Project.Networks[key].Name)
 	}
@@ -69,8 +83,7 @@ func (c Container) isOnAny(networks []string) bool {
 	return slices.ContainsFunc(c.networks(), func(name string) bool { return slices.Contains(networks, name) })
 }
 
-// Reaches reports whether the container can connect to another. One without networks is unknown, or has that of the machine, or
-// Docker's bridge.
+// Reaches reports whether the container can connect to another. One without networks is unknown, or has that of the machine.
 func (c Container) Reaches(other Container) bool {
 	return len(c.networks()) == 0 || len(other.networks()) == 0 || other.isOnAny(c.networks())
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
 	templates "text/template/parse" // to execute a template would keep the linker from dropping unused methods
 	"unicode"
@@ -35,12 +34,11 @@ func (t *Traefik) DefaultRule(c Container, labels map[string]string) (string, er
 
 	name, project := c.Service.Name, c.Project.Name
 	m := model{
-		labels: map[string]string{"com.docker.compose.service": name, "com.docker.compose.project": project},
+		labels: c.WithComposeLabels(labels),
 		fields: map[string]string{
 			".Name": Normalize(name + "_" + project), ".ContainerName": cmp.Or(c.Service.ContainerName, project+"-"+name+"-1"),
 		},
 	}
-	maps.Copy(m.labels, labels)
 
 	rule := m.text(tree.Root)
 	if m.err == nil && ParseRule(rule).Scopes() == nil {

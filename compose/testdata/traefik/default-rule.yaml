@@ -14,6 +14,8 @@ services:
     image: localhost/named:1
     hostname: open
     expose: [80]
+    labels:
+      - traefik.enable=true
   guarded:
     image: localhost/named:1
     hostname: guarded

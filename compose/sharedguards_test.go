@@ -1,0 +1,135 @@
+package compose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+)
+
+const caddyRoute = `caddy: a.test, caddy.reverse_proxy: "{{upstreams}}", `
+
+func behindCaddy(labels, proxyLabels string) map[string]string {
+	return map[string]string{
+		"app/compose.yaml":  fmt.Sprintf(onEdge, labels, ""),
+		"edge/compose.yaml": fmt.Sprintf(sharedCaddy, proxyLabels),
+	}
+}
+
+func mustReadShared(t *testing.T, files map[string]string) *Project {
+	t.Helper()
+	p, err := readShared(t, files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// withDefaultRule reads some services beside a Traefik with a default rule and further flags.
+func withDefaultRule(t *testing.T, rule, flags, services string) *Project {
+	t.Helper()
+	return mustReadShared(t, map[string]string{"app/.env": "", "app/compose.yaml": fmt.Sprintf(`services: {%s,
+  proxy: {image: traefik, ports: ["80:80"], command: ['--providers.docker.defaultRule=%s', %s]}}`, services, rule, flags)})
+}
+
+func TestAnInactiveProxyDoesNotOverrideTheSharedOne(t *testing.T) {
+	files := behindTraefik("", middlewares+"m.ipallowlist.sourcerange=10.0.0.0/8", "--entrypoints.websecure.http.middlewares=m@docker")
+	files["app/compose.yaml"] = fmt.Sprintf(onEdge, ruleLabel,
+		`, dev: {image: traefik, profiles: [dev], ports: ["80:80"], command: [--providers.docker, "--entrypoints.web.address=:80"]}`)
+	inProfile := strings.Replace(files["edge/compose.yaml"], "image: traefik,", "image: traefik, profiles: [live],", 1)
+
+	for _, files := range []map[string]string{files, with(files, "edge/compose.yaml", inProfile)} {
+		if f := mustReadShared(t, files).Objects[siteOfA]; f["spec.routes.all--paths.allow"] != api.List("10.0.0.0/8") {
+			t.Errorf("the site is %v, want the shared proxy's allow list", f)
+		}
+	}
+}
+
+func TestAVariableThatTheRoutesMayNeedFromTheProxyMustBeSet(t *testing.T) {
+	const uses, entry = "traefik.http.routers.a.middlewares: m", "--entrypoints.websecure.http.middlewares="
+	passed := behindCaddy(caddyRoute+`caddy.basic_auth.a: "{$$PASSED_PASSWORD}"`, "")
+	passed["edge/compose.yaml"] = strings.Replace(passed["edge/compose.yaml"], "MAIL:", "PASSED_PASSWORD: null, MAIL:", 1)
+
+	for name, files := range map[string]map[string]string{
+		"PASSED_PASSWORD": passed,
+		"guards":          behindTraefik("", "", `"`+entry+`${guards}"`),
+		"ADMIN_PASSWORD":  behindTraefik("", `"`+middlewares+`m.basicauth.users=a:${ADMIN_PASSWORD}"`, entry+"m@docker"),
+		"API_TOKEN":       behindTraefik(uses, `"`+middlewares+`m.headers.customrequestheaders.A=${API_TOKEN}"`, ""),
+		"SITE_SECRET":     behindCaddy(caddyRoute+"caddy.import: s", `caddy: (s), caddy.header.A: "${SITE_SECRET}"`),
+	} {
+		if _, err := readShared(t, files); err == nil || !strings.Contains(err.Error(), "needs "+name) {
+			t.Errorf("got %v, want a refusal for %s", err, name)
+		}
+	}
+
+	unrelated := behindTraefik("", `"`+middlewares+`m.basicauth.users=a:${ADMIN_PASSWORD}"`, `"--a=${API_TOKEN}"`)
+	if p := mustReadShared(t, unrelated); p.Objects[siteOfA] == nil {
+		t.Errorf("an unrelated secret leaves out %q", p.Omitted)
+	}
+}
+
+func TestASecretOfTheProxyInASiteIsReported(t *testing.T) {
+	const uses = "traefik.http.routers.a.middlewares: m"
+	caddy := behindCaddy(caddyRoute+`caddy.header.A: "{$$API_TOKEN}"`, "")
+	caddy["edge/compose.yaml"] = strings.Replace(caddy["edge/compose.yaml"], "MAIL:", "API_TOKEN: another-long-token, MAIL:", 1)
+
+	for name, files := range map[string]map[string]string{
+		"header": behindTraefik(uses, `"`+middlewares+`m.headers.customrequestheaders.A=${API_TOKEN}"`, ""),
+		"query":  behindTraefik(uses, `"`+middlewares+`m.forwardauth.address=http://sso/?t=${API_TOKEN}"`, ""),
+		"Caddy":  caddy,
+	} {
+		notes := fmt.Sprint(mustReadShared(t, with(files, "edge/.env", "API_TOKEN=a-very-long-token")).Notes)
+		if !strings.Contains(notes, "API_TOKEN of project edge, which the history keeps") {
+			t.Errorf("%s: the notes are %s, want one about the token", name, notes)
+		}
+	}
+}
+
+func TestTheDefaultRuleServesOnlyLabelledServicesThatTraefikServes(t *testing.T) {
+	const rule, enabled = `Host("a.test")`, "labels: [traefik.enable=true]"
+	for _, c := range []struct{ flags, settings, want string }{
+		{"", `ports: ["127.0.0.1:8080:8080"]`, "add traefik.enable=true"},
+		{"", "expose: [80], network_mode: bridge, " + enabled, "network"},
+		{"'--providers.docker.constraints=!Label(`com.docker.compose.service`,`web`)'", "expose: [80], " + enabled, ""},
+	} {
+		p := withDefaultRule(t, rule, c.flags, "web: {image: a, "+c.settings+"}")
+		if said := fmt.Sprint(p.Notes, p.Omitted); p.Objects[siteOfA] != nil || !strings.Contains(said, c.want) {
+			t.Errorf("%s: got %v and %s, want no site and %q", c.settings, p.Objects[siteOfA], said, c.want)
+		}
+	}
+
+	p := withDefaultRule(t, rule, "", `web: {image: a, ports: ["127.0.0.1:9000:9000"], `+enabled+"}")
+	if got := p.Objects[siteOfA].String("spec.to"); got != "web:exposed-web" {
+		t.Errorf("the site leads to %q, want the port of the image", got)
+	}
+}
+
+func TestBothSpellingsOfBasicAuthServeNothing(t *testing.T) {
+	const hash = "$$2a$$04$$Zt8Vd0cBq5X3qkq1cQ0mUeJ1m1p8m0oQyq9n1S3o6bYw0mJpQm3mG"
+	p := mustReadShared(t, behindCaddy(`caddy: "*.test", caddy.@a: host a.test, caddy.handle: "@a", `+
+		`caddy.handle.reverse_proxy: "{{upstreams}}", caddy.handle.basic_auth.bob: `+hash, `caddy: "*.test", caddy.basicauth.alice: `+hash))
+	if p.Objects[siteOfA] != nil || !strings.Contains(fmt.Sprint(p.Omitted), "ask for a password") {
+		t.Errorf("got %v and %q, want no site", p.Objects[siteOfA], p.Omitted)
+	}
+}
+
+func TestALostGuardWithTheDefaultRuleClosesItsPaths(t *testing.T) {
+	const services = "web: {image: a, expose: [80], labels: {" + ruleLabel + "}}, admin: {image: a, expose: [80], labels: " +
+		"[traefik.http.routers.admin.middlewares=d, " + middlewares + "d.digestauth.users=a]}"
+	for rule, want := range map[string]bool{`Host("a.test") && PathPrefix("/admin")`: true, `Host("a.test") || Host("b.test")`: false} {
+		p := withDefaultRule(t, rule, "", services)
+		if admin, root := servedTo(p, "a.test", "/admin"), servedTo(p, "a.test", "/"); admin != "" || (root != "") != want {
+			t.Errorf("%s: /admin goes to %q and / to %q, want /admin closed, and / served: %t", rule, admin, root, want)
+		}
+	}
+}
+
+func TestAGuardOnTheBridgeClosesItsPath(t *testing.T) {
+	p := withDefaultRule(t, "", "", "web: {image: a, expose: [80], labels: {"+ruleLabel+`}},
+  admin: {image: a, expose: [80], network_mode: bridge, labels: ['traefik.http.routers.b.rule=Host("a.test") && PathPrefix("/admin")',
+    traefik.http.routers.b.middlewares=m, `+middlewares+"m.ipallowlist.sourcerange=10.0.0.0/8]}")
+	if admin, root := servedTo(p, "a.test", "/admin"), servedTo(p, "a.test", "/"); admin != "" || root == "" {
+		t.Errorf("/admin goes to %q and / to %q, want only / served", admin, root)
+	}
+}

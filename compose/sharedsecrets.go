@@ -1,0 +1,85 @@
+package compose
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+)
+
+// refuseMissingSecrets refuses a project whose routes need a secret that a shared project lacks. It must not run on trial, where a
+// refusal only leaves the route out, and so deletes its site.
+func refuseMissingSecrets(p *conversion) {
+	for _, name := range p.source.ServiceNames() {
+		settings := strings.Join(p.proxies.routers[name].settingsInUse(p.proxies), "\n")
+		for _, other := range p.shared {
+			for _, variable := range slices.Sorted(maps.Keys(other.vars.given)) {
+				if strings.Contains(settings, referenceTo(variable)) {
+					place{p, "services." + name}.refuse("labels", "a route needs %s of the project in %s, and it is not set; "+
+						"export it, or set it in the .env of that project", variable, other.dir)
+				}
+			}
+		}
+	}
+}
+
+// markPassedSecrets gives a reference to the unset secrets that services name without a value. Caddy may insert them into a block.
+func (p *conversion) markPassedSecrets() {
+	for _, s := range p.source.Services {
+		for name, value := range s.Environment {
+			if value == nil && confidential(name) {
+				s.Environment[name] = new(p.vars.supply(name))
+			}
+		}
+	}
+}
+
+// settingsInUse returns the names and values of the settings in the blocks of Caddy, and in the middlewares of the open routers.
+func (r *routers) settingsInUse(all *proxies) (texts []string) {
+	for key, value := range r.labels {
+		if isOfCaddyBlock(key, value) {
+			texts = append(texts, key, value)
+		}
+	}
+
+	for _, router := range r.names() {
+		if r.access[router].Closed != "" {
+			continue
+		}
+
+		list := strings.Join(r.access[router].Middlewares, ",") + "," + r.labels[router+".middlewares"]
+		for _, name := range unchained(all.middlewares, list, 0) {
+			for key, value := range all.middlewares.Below(middlewares + localName(name)) {
+				texts = append(texts, key, value)
+			}
+		}
+	}
+	return texts
+}
+
+// noteSharedSecrets reports the secrets of shared projects that the sites contain.
+func noteSharedSecrets(p *conversion) {
+	for _, other := range p.shared {
+		for _, secrets := range []map[string]string{other.vars.secrets, other.vars.fallback.secrets} {
+			for name, value := range secrets {
+				for _, key := range p.sitesWith(value) {
+					p.note("%s contains the value of %s of project %s, which the history keeps in clear text", key, name, other.source.Name)
+				}
+			}
+		}
+	}
+}
+
+// sitesWith returns the sites that contain a secret. A short one may mean something else, and is never found.
+func (p *conversion) sitesWith(secret string) []api.Key {
+	if len(secret) < minReplaced {
+		return nil
+	}
+
+	quoted := api.Str(secret)
+	contains := func(field string) bool { return strings.Contains(field, quoted[1:len(quoted)-1]) }
+	return slices.DeleteFunc(slices.Collect(maps.Keys(p.labelled)), func(key api.Key) bool {
+		return !slices.ContainsFunc(slices.Collect(maps.Values(p.Objects[key])), contains)
+	})
+}
