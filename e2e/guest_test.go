@@ -49,7 +49,7 @@ func (c *cluster) guest(t *testing.T) *guest {
 	g := &guest{c: c, name: lab.Name(guestNumber), data: filepath.Join(dir, "data"), socket: client.LabSocket(labName, guestNumber)}
 	g.flags = []string{
 		"--data=" + g.data, "--listen-socket=" + g.socket, "--scope=" + c.lab.Namespace(guestNumber),
-		"--containerd=" + c.containerd(t), "--machine-id=guest",
+		"--containerd=" + c.containerd(t), "--machine-id=guest", "--wireguard=false", // as the lab's machines
 	}
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -110,8 +110,8 @@ type advertised struct {
 	mu     sync.Mutex
 	addr   netip.Addr
 	proven bool // Invariant: a proven address led to or from another machine.
-	// lost is the first proven address that the machine has lost and not got back, or zero.
-	lost netip.Addr
+	// lost holds the last few proven addresses that the machine has lost and not got back, the earliest first.
+	lost []netip.Addr
 	// listed holds the machine's own addresses when they were last listed.
 	listed []netip.Addr
 }
@@ -178,9 +178,9 @@ func (a *advertised) reached(local, remote netip.Addr) (changed bool) {
 func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.lost.IsValid() && a.isHere(a.lost) {
-		changed = a.addr != a.lost
-		a.addr, a.proven, a.lost = a.lost, true, netip.Addr{}
+	if i := slices.IndexFunc(a.lost, a.isHere); i >= 0 {
+		changed = a.addr != a.lost[i]
+		a.addr, a.proven, a.lost = a.lost[i], true, a.lost[:i]
 		return changed, nil
 	}
 	if a.fixed.IsValid() || a.settled(targets) {
@@ -202,8 +202,9 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		return false, nil // a new guess is no better than the old one
 	}
 	changed = a.addr != addr
-	if changed && a.proven && !a.lost.IsValid() {
-		a.lost = a.addr
+	if changed && a.proven {
+		const most = 4
+		a.lost = append(a.lost[max(len(a.lost)-most+1, 0):], a.addr)
 	}
 	a.addr, a.proven = addr, proven
 	return changed, nil

@@ -78,7 +78,6 @@ type record struct {
 	Condemned    bool
 	Overran      bool          // it was killed at the end of its grace; no label stores that
 	Signalled    time.Duration // the [BootTime] at which it got its stop signal, or 0
-	Stalled      time.Time     // see labelStalled; usually zero
 	Exit         *exitLabel
 	Flaw         string // see labelFlaw
 	Suspended    *suspendedLabel
@@ -195,7 +194,6 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 	}
 	_ = json.Unmarshal([]byte(labels[labelGiven]), &r.Given) // an older peer did not write it
 	r.Started, _ = time.Parse(time.RFC3339Nano, labels[labelStarted])
-	r.Stalled, _ = time.Parse(time.RFC3339Nano, labels[labelStalled])
 	r.Signalled, _ = time.ParseDuration(labels[labelSignalled])
 	var exit exitLabel
 	if json.Unmarshal([]byte(labels[labelExit]), &exit) == nil {

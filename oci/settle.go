@@ -51,7 +51,7 @@ func (r *Runtime) ending(ctx context.Context, rec record, seen *exitLabel) (*exi
 	process, err := awaitProcess(ctx, r, rec)
 	switch {
 	case err == nil && process.Status == tasktypes.Status_STOPPED:
-		return r.exitLabel(rec, process.ExitStatus, process.ExitedAt.AsTime()), nil
+		return r.exitLabel(ctx, rec, process.ExitStatus, process.ExitedAt.AsTime()), nil
 	case err != nil && !errdefs.IsNotFound(err):
 		return nil, err
 	case rec.Started.IsZero():
@@ -64,7 +64,7 @@ func (r *Runtime) ending(ctx context.Context, rec record, seen *exitLabel) (*exi
 
 // exitLabel returns an exit, and whether the container ran out of memory. A container that
 // exits with code 0 has not failed, so it isn't reported as out of memory.
-func (r *Runtime) exitLabel(rec record, code uint32, at time.Time) *exitLabel {
+func (r *Runtime) exitLabel(ctx context.Context, rec record, code uint32, at time.Time) *exitLabel {
 	exit := &exitLabel{Code: code, At: at}
 	if code == 0 {
 		return exit
@@ -73,7 +73,7 @@ func (r *Runtime) exitLabel(rec record, code uint32, at time.Time) *exitLabel {
 	if err != nil {
 		r.cfg.Logger.Debug("can't tell whether a container ran out of memory", "container", rec.ID, "error", err)
 	}
-	exit.Stalled = isStallKill(rec, code, at)
+	exit.Stalled = r.isStallKill(ctx, rec.ID, exit)
 	exit.OOM = kills > 0 || exit.Stalled
 	return exit
 }

@@ -64,7 +64,7 @@ func (w *stallWatch) lasts(total time.Duration, now time.Time) bool {
 // memoryUse is the memory of a cgroup, in bytes.
 type memoryUse struct {
 	resident int64   // all that counts against its limit, with the kernel's tables and sockets
-	cache    int64   // the part that holds files, which the kernel can drop
+	cache    int64   // the part that holds files and their names, which the kernel can drop
 	swapped  int64   // beside that
 	stalls   float64 // see [stall.Reading].Recent
 }
@@ -79,7 +79,7 @@ func readMemoryUse(cgroup string) (u memoryUse) {
 	if unified {
 		u.resident, _ = number(path("memory.current"))
 		u.swapped, _ = number(path("memory.swap.current"))
-		u.cache = int64(sumCounters(stat, "active_file", "inactive_file"))
+		u.cache = int64(sumCounters(stat, "active_file", "inactive_file", "slab_reclaimable"))
 	} else {
 		u.resident, _ = number(path("memory.usage_in_bytes"))
 		u.swapped = int64(sumCounters(stat, "total_swap"))
@@ -164,8 +164,14 @@ func (r *Runtime) endStall(ctx context.Context) error {
 	return noted
 }
 
-// isStallKill reports whether an exit is the result of [Runtime.EndStalls]. The label outlasts a container's sleep.
-func isStallKill(rec record, code uint32, at time.Time) bool {
+// isStallKill reports whether an exit is the result of [Runtime.EndStalls]. That takes no lock, so its label may be newer than any
+// record. The label outlasts a container's sleep.
+func (r *Runtime) isStallKill(ctx context.Context, id string, exit *exitLabel) bool {
 	const killTime = 5 * time.Minute
-	return code == 128+uint32(syscall.SIGKILL) && at.Sub(rec.Stalled).Abs() < killTime
+	if exit.Code != 128+uint32(syscall.SIGKILL) {
+		return false
+	}
+	container, _ := r.client.ContainerService().Get(ctx, id) // without an answer, the exit has no known reason
+	killed, err := time.Parse(time.RFC3339Nano, container.Labels[labelStalled])
+	return err == nil && exit.At.Sub(killed).Abs() < killTime
 }

@@ -45,7 +45,7 @@ func newRuleset(table *nftables.Table, set func(name string) []nftables.SetEleme
 type Finding struct {
 	Problem string // one sentence that names the rule and the packets
 	Remedy  string // "run: " and a command line
-	Fix     string // the remedy's commands, one per line; empty if a rule that can't be judged may accept all the packets
+	Fix     string // the remedy's commands, one per line, except for packets that a rule which can't be judged may accept
 	Sites   bool   // the dropped packets include the requests of visitors to sites
 	Pods    bool   // they include traffic that the machine forwards for its own pods
 	Lookups bool   // they include the DNS queries of pods
@@ -88,8 +88,9 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 		if len(list) > 0 {
 			f := set.finding(list)
 			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" }) // a doubt explains no other fault
-			if len(list) == 0 {
-				f.Fix = "" // it would open to everybody what the owner may have opened to some
+			f.Fix = "" // it must not open to everybody what the owner may have opened to some
+			if len(list) > 0 {
+				f.Fix = set.finding(list).Fix
 			}
 			f.Sites = slices.ContainsFunc(list, func(b blocked) bool { return b.isVisit(links[0], peer) })
 			f.Pods = slices.ContainsFunc(list, func(b blocked) bool { return b.isForOwnPods() })
