@@ -48,7 +48,7 @@ func (p *Plan) lostPorts(service string) (lost []string) {
 		for _, b := range bindings {
 			address, _ := netip.ParseAddr(b.HostIP) // none means all
 			kept := publishes(public, b, target) || (address.IsLoopback() && publishes(local, b, target))
-			if !kept {
+			if !kept && !isSkipped(f, b) {
 				lost = append(lost, describePort(b, target))
 			}
 		}
@@ -67,11 +67,19 @@ func publishes(ports []host.HostPort, b docker.Binding, target string) bool {
 	number, protocol, _ := strings.Cut(target, "/")
 	inside, _ := strconv.Atoi(number)
 	outside, _ := strconv.Atoi(b.HostPort) // 0 if Docker chooses it, maybe from a range
-	if pod.ClusterUser(outside) != "" {
-		return true // a range skips the cluster's ports, and its programs take another
-	}
 	return protocol != "sctp" && slices.ContainsFunc(ports, func(p host.HostPort) bool {
 		return int(p.Pod) == inside && (outside == 0 || int(p.Host) == outside)
+	})
+}
+
+// isSkipped reports whether a binding is for one of the cluster's ports in a published range. The range skips it, and its programs
+// take another.
+func isSkipped(f api.Fields, b docker.Binding) bool {
+	port, _ := strconv.Atoi(b.HostPort)
+	return pod.ClusterUser(port) != "" && slices.ContainsFunc(f.Strings(pod.FieldPortRanges), func(text string) bool {
+		var first, last int
+		_, err := fmt.Sscanf(text, "%d-%d", &first, &last)
+		return err == nil && first <= port && port <= last
 	})
 }
 
@@ -83,7 +91,8 @@ func describePort(b docker.Binding, target string) string {
 	return port + " of " + b.HostIP
 }
 
-// lostProxies returns the proxies and tunnels of other projects that stay in Docker, and may be the only way to a service.
+// lostProxies returns the proxies and tunnels that may be the only way to a service: those of other projects, and
+// the project's own that are left out.
 func (p *Plan) lostProxies(service string, others []docker.Container) (lost []string) {
 	workload := p.project.Services[service].Workload
 	f := p.fields(workload)
@@ -91,7 +100,7 @@ func (p *Plan) lostProxies(service string, others []docker.Container) (lost []st
 		return nil
 	}
 
-	for _, c := range others {
+	for _, c := range slices.Concat(others, p.dropped) {
 		isProxy := c.State.Running && (c.Publishes("80") || c.Publishes("443") || isTunnel(c))
 		if isProxy && len(commonNetworks(c, p.containers[service][0])) > 0 {
 			lost = append(lost, "Docker's container "+c.Name)

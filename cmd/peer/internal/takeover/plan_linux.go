@@ -33,6 +33,8 @@ type Plan struct {
 	inPlace map[string]bool
 	// tunnels holds the workloads that start only when the ports open.
 	tunnels map[api.Key]bool
+	// dropped lists the running containers of the services that are left out.
+	dropped []docker.Container
 	// rows has the lines of the table, with tabs between their columns.
 	rows     []string
 	problems []error
@@ -87,6 +89,9 @@ func match(project *compose.Project, edits []*apiv1.Edit, own []docker.Container
 			p.containers[c.Service()] = append(p.containers[c.Service()], c)
 		case slices.Contains(without, c.Service()) || !c.State.Running:
 			p.row("container", c.Name, "stays stopped in Docker, and is left out")
+			if c.State.Running {
+				p.dropped = append(p.dropped, c)
+			}
 		default:
 			p.refuse("%s runs in Docker, but the files don't select its service %s; add its -f or --profile, or stop it", c.Name, c.Service())
 		}
@@ -162,7 +167,8 @@ func replicasOf(f api.Fields) int {
 // checkTrial looks for services that a trial affects.
 func (p *Plan) checkTrial() {
 	for _, e := range p.edits {
-		for _, other := range api.Fields(e.GetFields()).Strings(service.FieldLinks) {
+		for _, link := range api.Fields(e.GetFields()).Strings(service.FieldLinks) {
+			other, _, _ := strings.Cut(link, "/")
 			p.warn("%s finds the project's names during the trial, and a fallback would lose what it writes; "+
 				"if it writes to the project, stop it, or add --no-fallback", other)
 		}
