@@ -21,7 +21,10 @@ func siteEntry(o *lifecycle.Object) site.Site {
 	e := site.Site{
 		Key: o.Key, Hosts: f.Strings("spec.hosts"), Internal: sitekind.IsInternal(f),
 		TrustedProxies: sitekind.Ranges(f, "spec.trustedProxies"), CanonicalHost: f.String("spec.canonicalHost"),
-		TLS: site.TLS{Secret: sitekind.Secret(o.Key, f).Name, Default: f.Bool("spec.tls.default"), Passthrough: f.Bool("spec.tls.passthrough")},
+		TLS: site.TLS{
+			Secret: sitekind.Secret(o.Key, f).Name, ACME: f.Has("spec.tls.acme.email"),
+			Default: f.Bool("spec.tls.default"), Passthrough: f.Bool("spec.tls.passthrough"),
+		},
 
 		Maintenance: sitekind.MaintenanceOf(f),
 	}

@@ -44,7 +44,7 @@ func newCertificate(t *testing.T, host string) (string, *tls.Config) {
 func TestAChallengeArrivesByHTTPSBeforeTheFirstCertificate(t *testing.T) {
 	w := newWorld(t, nil)
 	s := named("a", []string{"shop.example"}, to("/", "web"))
-	s.TLS = TLS{Secret: "shop", Thumbprint: "account"}
+	s.TLS = TLS{Secret: "shop", ACME: true, Thumbprint: "account"}
 	w.serve(s)
 
 	get := func(trust *tls.Config) string {
@@ -71,5 +71,32 @@ func TestAChallengeArrivesByHTTPSBeforeTheFirstCertificate(t *testing.T) {
 	w.serve(s)
 	if got := get(trust); got != "token.account" {
 		t.Errorf("with the first certificate, a browser gets %q", got)
+	}
+}
+
+func TestThePlaceholderIsTheLastResortOfSitesThatOrderACertificate(t *testing.T) {
+	w := newWorld(t, nil)
+	connect := func(host string, trust *tls.Config) error {
+		answer, err := w.client(trust).Get("https://" + host + "/.well-known/acme-challenge/token")
+		if err == nil {
+			answer.Body.Close()
+		}
+		return err
+	}
+	shop, other := named("a", []string{"shop.a.example"}, to("/", "web")), named("b", []string{"b.example"}, to("/", "web"))
+	shop.TLS, other.TLS = TLS{Secret: "shop", ACME: true, Thumbprint: "account"}, TLS{Secret: "missing", Thumbprint: "account"}
+
+	for host, isDefault := range map[string]bool{"*.a.example": false, "c.example": true} {
+		covering := named("c", []string{host}, to("/", "web"))
+		certificate, trust := newCertificate(t, "*.a.example")
+		covering.TLS = TLS{Secret: "covering", PEM: certificate, Default: isDefault}
+		w.serve(shop, other, covering)
+
+		if err := connect("shop.a.example", trust); err != nil {
+			t.Errorf("beside the site of %s, a browser gets %v, want that site's certificate", host, err)
+		}
+		if err := connect("b.example", &tls.Config{InsecureSkipVerify: true}); err == nil {
+			t.Error("a site whose secret is missing completes the handshake, want no certificate")
+		}
 	}
 }

@@ -21,8 +21,10 @@ type given map[api.Key]givenCertificate
 
 type givenCertificate struct {
 	pem   string
-	valid *tls.Certificate // the last one that could be read, or else a placeholder
+	valid *tls.Certificate // the last one that could be read
 	err   error            // of pem
+	// placeholder is set while a site awaits its first certificate from an authority.
+	placeholder *tls.Certificate
 }
 
 // update returns the certificates of the sites. A site whose new certificate is missing or broken keeps the old one.
@@ -39,8 +41,10 @@ func (g given) update(sites []Site) given {
 				c.valid = &pair
 			}
 		}
-		if c.valid == nil {
-			c.valid = placeholder()
+		if c.valid != nil || !s.TLS.ACME {
+			c.placeholder = nil
+		} else if c.placeholder == nil {
+			c.placeholder = placeholder()
 		}
 		next[s.Key] = c
 	}
@@ -87,7 +91,28 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.given[site.Key].valid, nil
+	return s.given.choose(hello, sites, site), nil
+}
+
+// choose returns the certificate of a site. If it has none, that of the wildcard site or the default one may cover the host. The
+// placeholder comes last. The result may be nil.
+func (g given) choose(hello *tls.ClientHelloInfo, sites *table, site Site) *tls.Certificate {
+	own := g[site.Key]
+	if own.valid != nil {
+		return own.valid
+	}
+
+	_, domain, _ := strings.Cut(nameOf(hello), ".")
+	wildcard := sites.byHost["*."+domain]
+	for _, other := range []*Site{&wildcard, sites.any, sites.fallback} {
+		if other == nil {
+			continue
+		}
+		if c := g[other.Key].valid; c != nil && hello.SupportsCertificate(c) == nil {
+			return c
+		}
+	}
+	return own.placeholder
 }
 
 var challengePath = regexp.MustCompile(`^/\.well-known/acme-challenge/([\w-]+)$`)

@@ -53,6 +53,8 @@ type Backend struct {
 type TLS struct {
 	// Secret names the secret with the certificate. PEM is the certificate and its key, or empty if they are missing.
 	Secret, PEM string
+	// ACME means that an authority issues the certificate.
+	ACME bool `json:",omitempty"`
 	// Thumbprint identifies the ACME account that is ordering a certificate, if any.
 	Thumbprint string
 	// Default makes the certificate that of clients who name no host with a certificate of its own.
