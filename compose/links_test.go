@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -38,7 +39,31 @@ func (h homelab) Can(_ context.Context, r *apiv1.CanRequest) (*apiv1.CanResponse
 // apply applies a project whose service is on a network, and checks its links.
 func (h homelab) apply(t *testing.T, name, network, want string) *Project {
 	t.Helper()
-	file, text := t.TempDir()+"/compose.yaml", "{networks: {net: "+network+"}, services: {main: {image: a, networks: [net]}}}"
+	p := h.applyFile(t, "", "{name: "+name+", networks: {net: "+network+"}, services: {main: {image: a, networks: [net]}}}")
+	if got := strings.ReplaceAll(linksOf(p, "main"), "/shared", ""); got != want {
+		t.Errorf("%s on the network %s has the links %q, want %q", name, network, got, want)
+	}
+	return p
+}
+
+func linksOf(p *Project, service string) string {
+	return strings.Join(p.Objects[api.Key{Kind: "Service", Namespace: p.Namespace, Name: service}].Strings(servicekind.FieldLinks), " ")
+}
+
+func wantNote(t *testing.T, p *Project, want string) {
+	t.Helper()
+	if !strings.Contains(strings.Join(p.Notes, "\n"), want) {
+		t.Errorf("the notes of %s are %q, want one with %q", p.Namespace, p.Notes, want)
+	}
+}
+
+// applyFile applies a file in the directory shop. The name may be empty.
+func (h homelab) applyFile(t *testing.T, name, text string) *Project {
+	t.Helper()
+	file := t.TempDir() + "/shop/compose.yaml"
+	if err := os.Mkdir(filepath.Dir(file), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -51,10 +76,6 @@ func (h homelab) apply(t *testing.T, name, network, want string) *Project {
 	}
 
 	maps.Copy(h.objects, p.Objects)
-	links := p.Objects[api.Key{Kind: "Service", Namespace: name, Name: "main"}].Strings(servicekind.FieldLinks)
-	if got := strings.Join(links, " "); got != want {
-		t.Errorf("%s on the network %s has the links %q, want %q", name, network, got, want)
-	}
 	return p
 }
 
@@ -76,7 +97,7 @@ func TestTheLaterProjectOnANetworkLinksTheEarlierOnes(t *testing.T) {
 	h.apply(t, "blog", externalNetwork, "db wiki") // a rollback may bring it back
 	h.remove("db")
 	h.apply(t, "blog", externalNetwork, "wiki")
-	h.apply(t, "guest", "{external: true, name: wiki_net}", "wiki")
+	h.apply(t, "guest", "{external: true, name: wiki_net}", "wiki/wiki_net")
 	h.apply(t, "early", "{external: true, name: late_net}", "")
 	h.apply(t, "late", "{}", "")
 }
@@ -101,5 +122,66 @@ func TestAProjectAppliesWithoutLinksBesideAnOlderPeer(t *testing.T) {
 	h.objects[api.Key{Kind: "Machine", Name: "old"}] = api.Fields{"status.version": api.Str("0.3.0")}
 	if p := h.apply(t, "wiki", externalNetwork, ""); !strings.Contains(strings.Join(p.Omitted, "\n"), "SERVICE.PROJECT") {
 		t.Errorf("left out are %q, want the names of other projects", p.Omitted)
+	}
+}
+
+func TestALinkIsForOneNetwork(t *testing.T) {
+	h := homelab{objects: map[api.Key]api.Fields{}}
+	p := h.applyFile(t, "", `{name: tenant, networks: {proxy: {external: true}, shop_default: {external: true}},
+  services: {smtp: {image: a, networks: [proxy]}, nas: {image: a, networks: [shop_default]}}}`)
+	wantNote(t, p, "SERVICE.PROJECT")
+
+	for _, settings := range []string{"{}", "{external: true, name: shop_default}"} {
+		h.remove("shop")
+		p = h.applyFile(t, "", "{networks: {proxy: {external: true}, default: "+settings+
+			"}, services: {web: {image: a, networks: [proxy, default]}, worker: {image: a}}}")
+		if web, worker := linksOf(p, "web"), linksOf(p, "worker"); web != "tenant/proxy" || worker != "" {
+			t.Errorf("web has the links %q and worker %q, want only tenant/proxy for web", web, worker)
+		}
+		wantNote(t, p, "finds its smtp, before any such name of the LAN, and it finds web")
+	}
+}
+
+func TestACopyOfAProjectIsNeverLinked(t *testing.T) {
+	const rest = "networks: {net: " + externalNetwork + "}, services: {db: {image: a, networks: [net]}}}"
+	for _, text := range []string{"{" + rest, "{name: prod, " + rest, "{name: '${UNSET:-prod}', " + rest} {
+		h := homelab{objects: map[api.Key]api.Fields{}}
+		own := h.applyFile(t, "", text).Namespace
+		staging := h.applyFile(t, "staging", text)
+		wantNote(t, staging, "counts as a copy")
+		if links := linksOf(staging, "db") + linksOf(h.applyFile(t, own, text), "db"); links != "" {
+			t.Errorf("%s and its copy have the links %q, want none", own, links)
+		}
+		h.apply(t, "wiki", externalNetwork, own)
+	}
+}
+
+func TestAnApplyWarnsOfANameThatBecomesAmbiguous(t *testing.T) {
+	const rest = ", networks: {net: " + externalNetwork + "}, services: {db: {image: a, networks: [net]}}}"
+	h := homelab{objects: map[api.Key]api.Fields{}}
+	h.applyFile(t, "", "{name: first"+rest)
+	h.apply(t, "wiki", externalNetwork, "first")
+	wantNote(t, h.applyFile(t, "", "{name: second"+rest), "in wiki, the name db now leads to no service, since first and second offer it")
+}
+
+func TestTheNameInTheEnvFileIsAProjectsOwn(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		".env":         "COMPOSE_PROJECT_NAME=prod\n",
+		"compose.yaml": "{networks: {net: " + externalNetwork + "}, services: {db: {image: a, networks: [net]}}}",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for name, want := range map[string]bool{"": false, "prod": false, "staging": true} {
+		p, err := Read(t.Context(), Options{Files: []string{filepath.Join(dir, "compose.yaml")}, Name: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Contains(strings.Join(p.Notes, "\n"), "counts as a copy"); got != want {
+			t.Errorf("under the name %q, the project is a copy: %v, want %v", name, got, want)
+		}
 	}
 }

@@ -57,6 +57,7 @@ func isInternal(project *types.Project, s types.ServiceConfig) bool {
 func (s *service) separation() {
 	written := s.source.AllServices()[s.in.Name]
 	own := networksOf(written)
+	s.markCopy()
 
 	if isInternal(s.source, written) {
 		allow := s.object(s.key("Allow", "internal-networks"), "networks")

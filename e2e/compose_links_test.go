@@ -14,7 +14,7 @@ func TestComposeProjectsOnOneNetworkFindEachOther(t *testing.T) {
 	apply := func(project, container, network string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "compose.yaml")
-		check(t, os.WriteFile(file, []byte("{networks: {net: "+network+"}, services: {main: {image: '"+helloImage+
+		check(t, os.WriteFile(file, []byte("{name: "+project+", networks: {net: "+network+"}, services: {main: {image: '"+helloImage+
 			"', restart: always, networks: [net], container_name: "+container+", environment: {GREETING: "+project+"}}}}"), 0o600))
 		c.must(t, 1, "apply", "-f", file, "--project", project)
 		c.must(t, 1, "wait", "deployment/"+project+"/main")

@@ -29,9 +29,12 @@ func localRules(f api.Fields, add api.Report) {
 			}
 		}
 	}
-	for _, namespace := range f.Strings(FieldLinks) {
+	for _, link := range f.Strings(FieldLinks) {
+		namespace, domain := service.SplitLink(link)
 		if err := api.CheckName(namespace); err != nil {
 			add(FieldLinks, "%v", err)
+		} else if link != namespace && !IsLocalName(domain) {
+			add(FieldLinks, "%q has no valid domain; write NAMESPACE/DOMAIN, as in shop/proxy", link)
 		}
 	}
 }

@@ -55,9 +55,10 @@ var table = api.Table{
 		{Path: FieldDomains, Type: api.TypeStrings, Since: features.Docker,
 			Doc: "Domains that may follow the service's name and its local names. With backend, the service db is also db.backend."},
 		{Path: FieldLinks, Type: api.TypeStrings, Since: features.Guest,
-			Doc: "Other namespaces with which this service shares names, as on a network of Docker. Its pods and those of each service there " +
-				"with a common domain find each other by their names without a dot. A namespace's own names win, and a name that two " +
-				"others offer leads to neither. Allows still apply. A namespace's first link to another takes the right to change both."},
+			Doc: "Other namespaces with which this service shares names, as on a network of Docker. With shop/proxy, its pods and " +
+				"those of each service in shop find each other by their names without a dot, if both have the domain proxy. With shop " +
+				"alone, any common domain counts. A namespace's own names win, and a name that two others offer leads to neither. " +
+				"Allows still apply. A link that is new to the namespace takes the right to change both."},
 		{Path: "spec.pool", Type: api.TypeString,
 			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, " +
 				"if the pool has both. Pods see a client's address only on the machine that answers, and one of IPv4 behind the " +

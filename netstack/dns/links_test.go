@@ -14,10 +14,10 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
-func TestLinkedNamespacesFindEachOthersNames(t *testing.T) {
-	d := service.NewDirectory()
+// linking returns functions that change a directory, and check its answers.
+func linking(t *testing.T, d *service.Directory) (run func(int, string, string, string), expect func(string, int, string, string)) {
 	// run starts a service, whose pod has a number in its addresses.
-	run := func(number int, key, networks, links string) {
+	run = func(number int, key, networks, links string) {
 		namespace, name, _ := strings.Cut(key, "/")
 		labels := map[string]string{"app": name}
 		d.Update(service.Change{
@@ -32,7 +32,7 @@ func TestLinkedNamespacesFindEachOthersNames(t *testing.T) {
 			}}},
 		})
 	}
-	expect := func(when string, client int, name, want string) {
+	expect = func(when string, client int, name, want string) {
 		t.Helper()
 		// The standby answers from such a copy.
 		var copied service.Change
@@ -55,7 +55,12 @@ func TestLinkedNamespacesFindEachOthersNames(t *testing.T) {
 			}
 		}
 	}
+	return run, expect
+}
 
+func TestLinkedNamespacesFindEachOthersNames(t *testing.T) {
+	d := service.NewDirectory()
+	run, expect := linking(t, d)
 	run(1, "wiki/web", "shared wiki_default", "")
 	run(2, "wiki/worker", "wiki_default", "")
 	run(3, "data/main-db", "shared", "")
@@ -83,4 +88,17 @@ func TestLinkedNamespacesFindEachOthersNames(t *testing.T) {
 	expect("after the link is undone", 1, "main-db", "NXDOMAIN")
 	run(1, "wiki/web", "wiki_default", "")
 	expect("after the other has left the network", 4, "web", "NXDOMAIN")
+}
+
+func TestALinkOpensOnlyItsNetwork(t *testing.T) {
+	run, expect := linking(t, service.NewDirectory())
+	run(1, "wiki/web", "shared wiki_default", "")
+	run(2, "wiki/worker", "wiki_default", "")
+	run(7, "tenant/smtp", "shared wiki_default", "wiki/shared")
+	run(8, "tenant/nas", "wiki_default", "wiki/shared")
+	expect("on the network of a link", 1, "smtp", "172.16.9.7")
+	expect("on the network of a link, in the other direction", 7, "web", "172.16.9.1")
+	expect("on another network than the link's", 2, "smtp", "NXDOMAIN")
+	expect("for a service on another network than the link's", 1, "nas", "NXDOMAIN")
+	expect("for a private name", 7, "worker", "NXDOMAIN")
 }

@@ -3,32 +3,33 @@ package service
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 )
 
 // Linked returns the services of another namespace that a pod knows by a name of one label, as [Directory.Local] does for its own.
-// Such a service has a domain in common with a service of the pod, and one of the two links to the other's namespace. If several
-// namespaces offer the name, it returns none, since the pod could send a password to the wrong one.
+// Such a service has a domain in common with a service of the pod, and one of the two links to the other's namespace for that domain.
+// If several namespaces offer the name, it returns none, since the pod could send a password to the wrong one.
 func (d *Directory) Linked(client Pod, name string) (list []Service) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 
-	var domains []string
+	var own []LocalNames
 	candidates := map[api.Key]struct{}{}
 	maps.Copy(candidates, d.linkingTo[client.Key.Namespace])
 	for _, k := range d.selecting(client) {
-		own := d.services[k].Local
-		domains = append(domains, own.Domains...)
-		for _, namespace := range own.Links {
+		own = append(own, d.services[k].Local)
+		for _, link := range d.services[k].Local.Links {
+			namespace, _ := SplitLink(link)
 			maps.Copy(candidates, d.servicesIn[namespace])
 		}
 	}
 
-	isCommon := func(domain string) bool { return slices.Contains(domains, domain) }
 	for k := range candidates {
 		s := d.services[k]
-		if k.Namespace == client.Key.Namespace || !slices.ContainsFunc(s.Local.Domains, isCommon) {
+		isLinked := func(l LocalNames) bool { return l.linksTo(k.Namespace, s.Local) || s.Local.linksTo(client.Key.Namespace, l) }
+		if k.Namespace == client.Key.Namespace || !slices.ContainsFunc(own, isLinked) {
 			continue
 		}
 		if s.Name == Hyphened(name) {
@@ -44,12 +45,28 @@ func (d *Directory) Linked(client Pod, name string) (list []Service) {
 	return list
 }
 
+// SplitLink returns the parts of a link of the form NAMESPACE/DOMAIN. A link without a domain is for all of them.
+func SplitLink(link string) (namespace, domain string) {
+	namespace, domain, _ = strings.Cut(link, "/")
+	return namespace, domain
+}
+
+// linksTo reports whether a service has a link to a namespace for a domain that it shares with a service there.
+func (l LocalNames) linksTo(namespace string, other LocalNames) bool {
+	return slices.ContainsFunc(l.Domains, func(domain string) bool {
+		linked := slices.Contains(l.Links, namespace+"/"+domain) || slices.Contains(l.Links, namespace)
+		return linked && slices.Contains(other.Domains, domain)
+	})
+}
+
 // setLinks indexes the links of a service, before it changes.
 func (d *Directory) setLinks(k api.Key, links []string) {
-	for _, namespace := range d.services[k].Local.Links {
+	for _, link := range d.services[k].Local.Links {
+		namespace, _ := SplitLink(link)
 		remove(d.linkingTo, namespace, k)
 	}
-	for _, namespace := range links {
+	for _, link := range links {
+		namespace, _ := SplitLink(link)
 		add(d.linkingTo, namespace, k)
 	}
 }

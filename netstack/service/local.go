@@ -14,7 +14,7 @@ type LocalNames struct {
 	PodPrefixes []string
 	// Domains may follow any of these names, and the service's own, after a dot.
 	Domains []string
-	// Links lists the other namespaces with which the service shares names; see [Directory.Linked].
+	// Links lists the other namespaces with which the service shares names; see [SplitLink] and [Directory.Linked].
 	Links []string `json:",omitempty"`
 }
 

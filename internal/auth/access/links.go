@@ -3,6 +3,7 @@ package access
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/service"
@@ -14,9 +15,10 @@ import (
 // names. A link that the namespace has already needs no right, so its own people can go on applying.
 func (c Caller) mayLink(cluster lifecycle.View, edits []peer.Edit) *api.Error {
 	for _, e := range edits {
-		for _, other := range e.Fields.Strings(service.FieldLinks) {
+		for _, link := range e.Fields.Strings(service.FieldLinks) {
+			other, _, _ := strings.Cut(link, "/")
 			need := Need{Right: Change, Namespace: other, Because: fmt.Sprintf("%s would offer its names in %s", e.Key, other)}
-			if !c.Has(need) && !hasLink(cluster, e.Key.Namespace, other) {
+			if !c.Has(need) && !hasLink(cluster, e.Key.Namespace, link) {
 				return c.May(need)
 			}
 		}
@@ -24,9 +26,9 @@ func (c Caller) mayLink(cluster lifecycle.View, edits []peer.Edit) *api.Error {
 	return nil
 }
 
-// hasLink reports whether a service of one namespace links to another.
-func hasLink(cluster lifecycle.View, from, to string) bool {
+// hasLink reports whether a service of one namespace has a link. One for another domain does not count.
+func hasLink(cluster lifecycle.View, from, link string) bool {
 	return slices.ContainsFunc(cluster.Objects("Service"), func(o *lifecycle.Object) bool {
-		return o.Key.Namespace == from && !o.Deleted && slices.Contains(o.Fields.Strings(service.FieldLinks), to)
+		return o.Key.Namespace == from && !o.Deleted && slices.Contains(o.Fields.Strings(service.FieldLinks), link)
 	})
 }
