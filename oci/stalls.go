@@ -3,6 +3,7 @@ package oci
 import (
 	"context"
 	"fmt"
+	"os"
 	"syscall"
 	"time"
 
@@ -23,6 +24,8 @@ const (
 	// minHeldShare is how much of their limit the pods hold at least if they are short of memory. With more room for the cache, a stall
 	// comes from data that doesn't fit, such as a large table, and the work still advances.
 	minHeldShare = 0.8
+	// maxThrashingCache is the largest share of the pods' memory that the cache has while they thrash.
+	maxThrashingCache = 0.05
 	// stallCallTime limits each call of containerd, which may be starved too.
 	stallCallTime = 30 * time.Second
 )
@@ -31,16 +34,23 @@ const (
 // It takes the one that is furthest above its reservation, and never one within it. [Runtime.Watch] reports the exit.
 func (r *Runtime) EndStalls(ctx context.Context) error {
 	var watch stallWatch
+	var before *memoryUse // that of the pods when the stall began
+	pods := "/" + r.cfg.Namespace
 	for wake.Tick(ctx, stallSample) {
-		pods, _ := stall.Read("/"+r.cfg.Namespace, stall.Memory) // zero until the first pod starts
-		if !watch.lasts(pods.Total, time.Now()) {
-			continue
-		}
+		forMemory, _ := stall.Read(pods, stall.Memory) // zero until the first pod starts
+		forDisk, _ := stall.Read(pods, stall.Disk)
 
-		if err := r.endStall(r.in(ctx)); err != nil && ctx.Err() == nil {
-			r.cfg.Logger.Warn("can't end a stall of the pods for lack of memory", "error", err)
+		switch lasted := watch.add(forMemory.Total+forDisk.Total, time.Now()); {
+		case lasted == 0:
+			before = nil
+		case before == nil:
+			before = new(readMemoryUse(pods))
+		case lasted >= stallTime-stallSample/2: // a reading may come a little early
+			if err := r.endStall(r.in(ctx), *before, readMemoryUse(pods)); err != nil && ctx.Err() == nil {
+				r.cfg.Logger.Warn("can't end a stall of the pods for lack of memory", "error", err)
+			}
+			watch = stallWatch{}
 		}
-		watch = stallWatch{}
 	}
 	return nil
 }
@@ -52,42 +62,54 @@ type stallWatch struct {
 	calm  time.Time     // the end of the last interval without a stall
 }
 
-// lasts adds a reading, and reports whether each interval of the last stallTime had a stall.
-func (w *stallWatch) lasts(total time.Duration, now time.Time) bool {
+// add adds a reading, and returns for how long each interval has had a stall.
+func (w *stallWatch) add(total time.Duration, now time.Time) time.Duration {
 	if w.read.IsZero() || (total-w.total).Seconds() < minStallShare*now.Sub(w.read).Seconds() {
 		w.calm = now
 	}
 	w.total, w.read = total, now
-	return now.Sub(w.calm) >= stallTime-stallSample/2 // a reading may come a little early
+	return now.Sub(w.calm)
 }
 
 // memoryUse is the memory of a cgroup, in bytes.
 type memoryUse struct {
-	resident int64   // all that counts against its limit, with the kernel's tables and sockets
-	cache    int64   // the part that holds files and their names, which the kernel can drop
-	swapped  int64   // beside that
-	stalls   float64 // see [stall.Reading].Recent
+	resident int64 // all that counts against its limit, with the kernel's tables and sockets
+	cache    int64 // the part that holds files and their names, which the kernel can drop
+	swapped  int64 // beside that
+	reread   int64 // the evicted cache that it has read again since its start
+
+	stalls, diskStalls float64 // see [stall.Reading].Recent
 }
 
 func (u memoryUse) held() int64 { return u.resident - u.cache }
+
+// thrashesSince reports whether a cgroup has next to no cache, and has read all of it again since an earlier reading. Its waits for
+// the disk are then waits for memory. A kernel with the multi-generational LRU, such as Debian 13's, does not count them as such.
+func (u memoryUse) thrashesSince(before memoryUse) bool {
+	return float64(u.cache) < maxThrashingCache*float64(u.resident) && u.reread-before.reread > u.cache
+}
 
 // readMemoryUse returns zeros for a cgroup that is gone.
 func readMemoryUse(cgroup string) (u memoryUse) {
 	unified := cgroups.Mode() == cgroups.Unified
 	path := func(file string) string { return controlPath(cgroupRoot, cgroup, file, unified) }
 	stat, _ := readKernelFile(path("memory.stat"))
+	refaults := "workingset_refault_file"
 	if unified {
 		u.resident, _ = number(path("memory.current"))
 		u.swapped, _ = number(path("memory.swap.current"))
 		u.cache = int64(sumCounters(stat, "active_file", "inactive_file", "slab_reclaimable"))
 	} else {
+		refaults = "total_" + refaults
 		u.resident, _ = number(path("memory.usage_in_bytes"))
 		u.swapped = int64(sumCounters(stat, "total_swap"))
 		u.cache = int64(sumCounters(stat, "total_active_file", "total_inactive_file"))
 	}
 
-	stalls, _ := stall.Read(cgroup, stall.Memory)
-	u.stalls = stalls.Recent
+	u.reread = int64(sumCounters(stat, refaults)) * int64(os.Getpagesize())
+	forMemory, _ := stall.Read(cgroup, stall.Memory)
+	forDisk, _ := stall.Read(cgroup, stall.Disk)
+	u.stalls, u.diskStalls = forMemory.Recent, forDisk.Recent
 	return u
 }
 
@@ -100,16 +122,20 @@ type memoryUser struct {
 func (u memoryUser) excess() int64 { return u.held() + u.swapped - u.Given.reservation().Memory }
 
 // suffers reports whether the container stalls for another reason than its own limit. No other container is to blame for that one.
-func (u memoryUser) suffers() bool {
+func (u memoryUser) suffers(thrashing bool) bool {
+	stalls := u.stalls
+	if thrashing {
+		stalls += u.diskStalls
+	}
 	atLimit := u.Given.Memory > 0 && u.resident >= u.Given.Memory/10*9
-	return u.stalls >= minStallShare && !atLimit
+	return stalls >= minStallShare && !atLimit
 }
 
 // stallVictim returns the container to kill while the pods stall. ok is false if a kill would not help, or not be fair.
-func stallVictim(users []memoryUser) (victim memoryUser, ok bool) {
+func stallVictim(users []memoryUser, thrashing bool) (victim memoryUser, ok bool) {
 	anySuffers := false
 	for _, u := range users {
-		anySuffers = anySuffers || u.suffers()
+		anySuffers = anySuffers || u.suffers(thrashing)
 		if u.excess() > victim.excess() {
 			victim = u
 		}
@@ -118,9 +144,8 @@ func stallVictim(users []memoryUser) (victim memoryUser, ok bool) {
 }
 
 // isShortOfMemory reports whether the pods are near their limit, or other programs have taken the machine's memory.
-func (r *Runtime) isShortOfMemory() bool {
-	held := readMemoryUse("/" + r.cfg.Namespace).held()
-	return (r.cfg.Memory > 0 && float64(held) >= minHeldShare*float64(r.cfg.Memory)) || memory.IsShort()
+func (r *Runtime) isShortOfMemory(pods memoryUse) bool {
+	return (r.cfg.Memory > 0 && float64(pods.held()) >= minHeldShare*float64(r.cfg.Memory)) || memory.IsShort()
 }
 
 // memoryUsers returns the containers that have processes. It asks no shim, since the shim of the very culprit may be slow.
@@ -141,15 +166,16 @@ func (r *Runtime) memoryUsers(ctx context.Context) (users []memoryUser, err erro
 	return users, nil
 }
 
-func (r *Runtime) endStall(ctx context.Context) error {
-	if !r.isShortOfMemory() {
+// endStall takes the memory of all pods at the beginning of a stall, and now.
+func (r *Runtime) endStall(ctx context.Context, before, pods memoryUse) error {
+	if !r.isShortOfMemory(pods) {
 		return nil
 	}
 	users, err := r.memoryUsers(ctx)
 	if err != nil {
 		return err
 	}
-	victim, ok := stallVictim(users)
+	victim, ok := stallVictim(users, pods.thrashesSince(before))
 	if !ok {
 		return nil
 	}

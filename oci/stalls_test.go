@@ -18,7 +18,7 @@ func TestOnlyAStallThatLastsCounts(t *testing.T) {
 		{0, false},
 	} {
 		now, total = now.Add(stallSample), total+step.stalled
-		if got := w.lasts(total, now); got != step.want {
+		if got := w.add(total, now) >= stallTime; got != step.want {
 			t.Errorf("reading %d: got %v, want %v", i, got, step.want)
 		}
 	}
@@ -46,8 +46,25 @@ func TestTheVictimOfAStall(t *testing.T) {
 			user("tight", 100, 0, memoryUse{resident: 100, cache: 2, stalls: 0.9}), user("db", 0, 0, memoryUse{resident: 890}),
 		}, ""},
 	} {
-		if victim, ok := stallVictim(c.users); ok != (c.want != "") || (ok && victim.Container != c.want) {
+		if victim, ok := stallVictim(c.users, false); ok != (c.want != "") || (ok && victim.Container != c.want) {
 			t.Errorf("%s: got %q, %v; want %q", name, victim.Container, ok, c.want)
+		}
+	}
+}
+
+func TestWaitsForTheDiskCountOnlyWhileThePodsThrash(t *testing.T) {
+	before := memoryUse{reread: 5000}
+	for name, c := range map[string]struct {
+		pods memoryUse
+		want bool
+	}{
+		"they read their programs again and again": {memoryUse{resident: 1000, cache: 10, reread: 5050}, true},
+		"a backup reads through the cache":         {memoryUse{resident: 1000, cache: 150, reread: 9000}, false},
+		"a database bypasses the cache":            {memoryUse{resident: 1000, cache: 10, reread: 5001}, false},
+	} {
+		users := []memoryUser{{memoryUse: memoryUse{resident: 900, stalls: 0.02, diskStalls: 0.65}}}
+		if _, got := stallVictim(users, c.pods.thrashesSince(before)); got != c.want {
+			t.Errorf("%s: a container is killed: %v, want %v", name, got, c.want)
 		}
 	}
 }

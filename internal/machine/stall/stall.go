@@ -15,6 +15,7 @@ type Resource string
 const (
 	CPU    Resource = "cpu"
 	Memory Resource = "memory"
+	Disk   Resource = "io"
 )
 
 // Reading describes the stalls of a cgroup.
