@@ -181,7 +181,8 @@ var codes = []Code{
 	{OutOfMemory, "A container was killed because it used more memory than its limit, or because its machine's pods used all memory. " +
 		"Once they have stalled for 10 seconds, with less than a fifth of their memory or a tenth of the machine's left for files, " +
 		"the peer kills the container that " +
-		"is furthest above its reservation. Waits for the disk count if less than a twentieth is left, and they keep reading it again. " +
+		"is furthest above its reservation. " +
+		"Waits for the disk count if less than a twentieth and 64Mi are left, and they keep reading it again. " +
 		"The flag --no-stall-kill of `peer up` turns that off.",
 		"Set resources.memory, and any resources.reserve.memory, to what the program needs, or reduce the program's memory use."},
 	{OverDiskLimit, "A container was killed because its files outside of mounts took more space than its limit.", "Raise resources.disk, or mount a volume where the program writes."},

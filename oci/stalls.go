@@ -26,6 +26,8 @@ const (
 	minHeldShare = 0.8
 	// maxThrashingCache is the largest share of the pods' memory that the cache has while they thrash.
 	maxThrashingCache = 0.05
+	// maxThrashingBytes limits that on a large machine, where the same share has room for all programs.
+	maxThrashingBytes = 64 << 20
 	// stallCallTime limits each call of containerd, which may be starved too.
 	stallCallTime = 30 * time.Second
 )
@@ -86,7 +88,7 @@ func (u memoryUse) held() int64 { return u.resident - u.cache }
 // thrashesSince reports whether a cgroup has next to no cache, and has read all of it again since an earlier reading. Its waits for
 // the disk are then waits for memory. A kernel with the multi-generational LRU, such as Debian 13's, does not count them as such.
 func (u memoryUse) thrashesSince(before memoryUse) bool {
-	return float64(u.cache) < maxThrashingCache*float64(u.resident) && u.reread-before.reread > u.cache
+	return float64(u.cache) < min(maxThrashingCache*float64(u.resident), maxThrashingBytes) && u.reread-before.reread > u.cache
 }
 
 // readMemoryUse returns zeros for a cgroup that is gone.
@@ -143,9 +145,9 @@ func stallVictim(users []memoryUser, thrashing bool) (victim memoryUser, ok bool
 	return victim, anySuffers && victim.excess() > 0
 }
 
-// isShortOfMemory reports whether the pods are near their limit, or other programs have taken the machine's memory.
-func (r *Runtime) isShortOfMemory(pods memoryUse) bool {
-	return (r.cfg.Memory > 0 && float64(pods.held()) >= minHeldShare*float64(r.cfg.Memory)) || memory.IsShort()
+// isShortOfMemory reports whether the pods hold a share of their limit, or other programs have taken the machine's memory.
+func (r *Runtime) isShortOfMemory(pods memoryUse, share float64) bool {
+	return (r.cfg.Memory > 0 && float64(pods.held()) >= share*float64(r.cfg.Memory)) || memory.IsShort()
 }
 
 // memoryUsers returns the containers that have processes. It asks no shim, since the shim of the very culprit may be slow.
@@ -168,14 +170,16 @@ func (r *Runtime) memoryUsers(ctx context.Context) (users []memoryUser, err erro
 
 // endStall takes the memory of all pods at the beginning of a stall, and now.
 func (r *Runtime) endStall(ctx context.Context, before, pods memoryUse) error {
-	if !r.isShortOfMemory(pods) {
+	if !r.isShortOfMemory(pods, minHeldShare) {
 		return nil
 	}
 	users, err := r.memoryUsers(ctx)
 	if err != nil {
 		return err
 	}
-	victim, ok := stallVictim(users, pods.thrashesSince(before))
+	// With memory to spare, it is a container at its own limit that reads its cache again.
+	thrashing := pods.thrashesSince(before) && r.isShortOfMemory(pods, 1-maxThrashingCache)
+	victim, ok := stallVictim(users, thrashing)
 	if !ok {
 		return nil
 	}

@@ -58,9 +58,10 @@ func TestWaitsForTheDiskCountOnlyWhileThePodsThrash(t *testing.T) {
 		pods memoryUse
 		want bool
 	}{
-		"they read their programs again and again": {memoryUse{resident: 1000, cache: 10, reread: 5050}, true},
-		"a backup reads through the cache":         {memoryUse{resident: 1000, cache: 150, reread: 9000}, false},
-		"a database bypasses the cache":            {memoryUse{resident: 1000, cache: 10, reread: 5001}, false},
+		"they read their programs again and again":  {memoryUse{resident: 1000, cache: 10, reread: 5050}, true},
+		"a backup reads through the cache":          {memoryUse{resident: 1000, cache: 150, reread: 9000}, false},
+		"a large machine has room for its programs": {memoryUse{resident: 32 << 30, cache: 1 << 30, reread: 2 << 30}, false},
+		"a database bypasses the cache":             {memoryUse{resident: 1000, cache: 10, reread: 5001}, false},
 	} {
 		users := []memoryUser{{memoryUse: memoryUse{resident: 900, stalls: 0.02, diskStalls: 0.65}}}
 		if _, got := stallVictim(users, c.pods.thrashesSince(before)); got != c.want {
