@@ -100,7 +100,11 @@ func (p *Plan) lostProxies(service string, others []docker.Container) (lost []st
 		return nil
 	}
 
-	for _, c := range slices.Concat(others, p.dropped) {
+	dropped := p.dropped
+	if slices.ContainsFunc(p.edits, isSite) { // they replace the proxy, whose network also has the database
+		dropped = slices.DeleteFunc(slices.Clone(dropped), func(c docker.Container) bool { return !isTunnel(c) })
+	}
+	for _, c := range slices.Concat(others, dropped) {
 		isProxy := c.State.Running && (c.Publishes("80") || c.Publishes("443") || isTunnel(c))
 		if isProxy && len(commonNetworks(c, p.containers[service][0])) > 0 {
 			lost = append(lost, "Docker's container "+c.Name)

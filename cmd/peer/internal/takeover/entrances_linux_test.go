@@ -80,4 +80,12 @@ func TestAnOwnProxyThatIsLeftOutIsALostWayIn(t *testing.T) {
 			t.Errorf("%s, proxy runs %v: got %v, want a loss: %v", tt.settings, tt.proxy.State.Running, err, tt.lost)
 		}
 	}
+
+	db := inspected(t, "db", "")
+	files := planOf(t, labels+"}, db: {image: a", app, db)
+	p := match(files.project, files.edits, []docker.Container{app, db, proxy}, nil, []string{"proxy"})
+	p.checkEntrances(nil, false)
+	if err := errors.Join(p.problems...); err != nil {
+		t.Errorf("a database on the network of a proxy that sites replace: %v", err)
+	}
 }
