@@ -100,7 +100,7 @@ func (r *routers) refuseIfLost(at place, router string) {
 		if !loses && (guards || r.closeLostPaths(at, heir, router)) {
 			continue
 		}
-		if r.defaulted[router] != nil || r.isCutOffByBridge(at.of.proxies) { // earlier releases accept the project
+		if r.defaulted[router] != nil { // earlier releases accept the project
 			r.closeRequests(at, heir, router)
 			continue
 		}
@@ -110,12 +110,6 @@ func (r *routers) refuseIfLost(at place, router string) {
 			name, cmp.Or(r.labels[router+".middlewares"], "the checks of its rule or its service"))
 		return
 	}
-}
-
-// isCutOffByBridge reports whether either the service or the proxies are on Docker's bridge, but not both.
-func (r *routers) isCutOffByBridge(all *proxies) bool {
-	onSameSide := func(c proxy.Container) bool { return c.IsOnBridge() == r.onBridge }
-	return len(all.containers) > 0 && !slices.ContainsFunc(all.containers, onSameSide)
 }
 
 // guards reports whether a router could refuse visitors.

@@ -116,7 +116,7 @@ func (all *proxies) withRoutes(own *types.Project) []string {
 }
 
 // findContainers returns the selected services that match. If no project has one, it returns the matching ones of other profiles, and
-// those of the first project last: a shared proxy is more likely to run than one that this project leaves out.
+// those of the first project only if no other has any: a shared proxy is more likely to run than one that is left out here.
 func findContainers(projects []*conversion, matches func(proxy.Container) bool) (found []proxy.Container) {
 	for _, p := range projects {
 		found = append(found, containersAmong(p, p.source.Services, matches)...)
@@ -126,6 +126,9 @@ func findContainers(projects []*conversion, matches func(proxy.Container) bool) 
 	}
 
 	for _, p := range slices.Concat(projects[1:], projects[:1]) {
+		if p == projects[0] && len(found) > 0 {
+			break
+		}
 		for _, c := range containersAmong(p, p.source.DisabledServices, matches) {
 			c.Service.Environment, c.Unreadable = p.environmentOf(c.Service)
 			found = append(found, c)

@@ -32,7 +32,6 @@ type routers struct {
 	defaulted map[string]*proxy.Traefik
 	// unlabelled says that only the lack of a label of Traefik keeps the service from getting a default rule.
 	unlabelled bool
-	onBridge   bool // see [proxy.Container.IsOnBridge]
 
 	converted []string    // the routers that sites replace
 	routes    []hostRoute // those that they have made
@@ -47,7 +46,7 @@ func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
 	r := &routers{labels: proxy.Fold(written), implicit: c.Service.Name + "-" + c.Project.Name, access: map[string]proxy.Access{}}
 	seen := c.WithComposeLabels(written)
 	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(seen) != "" })
-	r.ignored, r.onBridge = len(readers) == 0, c.IsOnBridge()
+	r.ignored = len(readers) == 0
 	r.addDefaultRules(c, readers)
 
 	for _, router := range r.names() {
@@ -87,6 +86,11 @@ func (r *routers) addDefaultRules(c proxy.Container, readers []*proxy.Traefik) {
 		}
 		if first < 0 {
 			r.ruleless[router] = "it has no rule; add one, or name the project of a proxy with a defaultRule in " + proxyVariable
+			continue
+		}
+
+		if c.IsOnBridge() {
+			r.ruleless[router] = "it has no rule, and is on Docker's default network, which a proxy rarely reaches; add a rule"
 			continue
 		}
 

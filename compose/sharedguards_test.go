@@ -44,6 +44,11 @@ func TestAnInactiveProxyDoesNotOverrideTheSharedOne(t *testing.T) {
 			t.Errorf("the site is %v, want the shared proxy's allow list", f)
 		}
 	}
+
+	hiding := strings.Replace(inProfile, "command: [", "command: [--providers.docker.exposedByDefault=false, ", 1)
+	if f := mustReadShared(t, with(files, "edge/compose.yaml", hiding)).Objects[siteOfA]; f != nil {
+		t.Errorf("the site is %v, want none for a service that the shared proxy ignores", f)
+	}
 }
 
 func TestAVariableThatTheRoutesMayNeedFromTheProxyMustBeSet(t *testing.T) {
@@ -99,6 +104,10 @@ func TestTheDefaultRuleServesOnlyLabelledServicesThatTraefikServes(t *testing.T)
 		}
 	}
 
+	if lost := withDefaultRule(t, rule, "", `web: {image: a, ports: ["2222:22"]}`).Unserved("web"); len(lost) != 1 {
+		t.Errorf("a takeover of a service without labels loses %q, want the host of the default rule", lost)
+	}
+
 	p := withDefaultRule(t, rule, "", `web: {image: a, ports: ["127.0.0.1:9000:9000"], `+enabled+"}")
 	if got := p.Objects[siteOfA].String("spec.to"); got != "web:exposed-web" {
 		t.Errorf("the site leads to %q, want the port of the image", got)
@@ -125,11 +134,9 @@ func TestALostGuardWithTheDefaultRuleClosesItsPaths(t *testing.T) {
 	}
 }
 
-func TestAGuardOnTheBridgeClosesItsPath(t *testing.T) {
-	p := withDefaultRule(t, "", "", "web: {image: a, expose: [80], labels: {"+ruleLabel+`}},
-  admin: {image: a, expose: [80], network_mode: bridge, labels: ['traefik.http.routers.b.rule=Host("a.test") && PathPrefix("/admin")',
-    traefik.http.routers.b.middlewares=m, `+middlewares+"m.ipallowlist.sourcerange=10.0.0.0/8]}")
-	if admin, root := servedTo(p, "a.test", "/admin"), servedTo(p, "a.test", "/"); admin != "" || root == "" {
-		t.Errorf("/admin goes to %q and / to %q, want only / served", admin, root)
+func TestARuleOnTheBridgeKeepsItsSite(t *testing.T) {
+	p := withDefaultRule(t, "", "", "web: {image: a, expose: [80], network_mode: bridge, labels: {"+ruleLabel+"}}")
+	if servedTo(p, "a.test", "/") == "" {
+		t.Errorf("there is no site: %v", p.Omitted)
 	}
 }

@@ -27,6 +27,10 @@ func (p *conversion) proxiedOf(name string) proxied {
 		}
 	}
 
+	if r.unlabelled && !r.ignored {
+		all.dropped = append(all.dropped, "the host of the proxy's defaultRule")
+	}
+
 	for _, route := range r.routes {
 		host := strings.ToLower(route.host)
 		all.hosts[host] = all.hosts[host] || r.usesTLS(route.router)

@@ -68,10 +68,6 @@ func (c Container) IsOnBridge() bool { return c.networkOwner().NetworkMode == "b
 
 // networks returns the names that the container's networks have in Docker.
 func (c Container) networks() (names []string) {
-	if c.IsOnBridge() {
-		return []string{"bridge"}
-	}
-
 	for key := range c.networkOwner().Networks {
 		names = append(names, c.Project.Networks[key].Name)
 	}
@@ -83,7 +79,8 @@ func (c Container) isOnAny(networks []string) bool {
 	return slices.ContainsFunc(c.networks(), func(name string) bool { return slices.Contains(networks, name) })
 }
 
-// Reaches reports whether the container can connect to another. One without networks is unknown, or has that of the machine.
+// Reaches reports whether the container can connect to another. One without networks is unknown, or has that of the machine, or
+// Docker's bridge.
 func (c Container) Reaches(other Container) bool {
 	return len(c.networks()) == 0 || len(other.networks()) == 0 || other.isOnAny(c.networks())
 }
