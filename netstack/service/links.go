@@ -28,7 +28,9 @@ func (d *Directory) Linked(client Pod, name string) (list []Service) {
 
 	for k := range candidates {
 		s := d.services[k]
-		isLinked := func(l LocalNames) bool { return l.linksTo(k.Namespace, s.Local) || s.Local.linksTo(client.Key.Namespace, l) }
+		isLinked := func(l LocalNames) bool {
+			return l.linksTo(k.Namespace, s.Local) || s.Local.linksTo(client.Key.Namespace, l)
+		}
 		if k.Namespace == client.Key.Namespace || !slices.ContainsFunc(own, isLinked) {
 			continue
 		}

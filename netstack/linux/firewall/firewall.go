@@ -87,8 +87,10 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 		}
 		if len(list) > 0 {
 			f := set.finding(list)
-			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" }) // a doubt explains no other fault
-			f.Fix = "" // it must not open to everybody what the owner may have opened to some
+			// A doubt explains no other fault.
+			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" })
+			// A fix must not open to everybody what the owner may have opened to some.
+			f.Fix = ""
 			if len(list) > 0 {
 				f.Fix = set.finding(list).Fix
 			}
