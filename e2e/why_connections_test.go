@@ -47,8 +47,10 @@ func TestWhyNamesConnectionsThatGetNoAnswer(t *testing.T) {
 	client.Timeout = patience
 
 	const lost = "2001:db8:dead::1"
-	c.laboratory(t, "exec", "1", "--", "ip", "route", "add", "blackhole", lost)
-	defer c.laboratory(t, "exec", "1", "--", "ip", "route", "delete", "blackhole", lost)
+	c.laboratory(t, "exec", "1", "--", "ip", "route", "add", lost, "dev", "eth0") // without a route, connections fail at once
+	defer c.laboratory(t, "exec", "1", "--", "ip", "route", "delete", lost, "dev", "eth0")
+	c.laboratory(t, "exec", "1", "--", "ip", "neighbour", "add", lost, "lladdr", "02:00:00:00:de:ad", "dev", "eth0")
+	defer c.laboratory(t, "exec", "1", "--", "ip", "neighbour", "delete", lost, "dev", "eth0")
 	ctx, cancel := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
 	defer asking.Wait()
