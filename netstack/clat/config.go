@@ -106,4 +106,6 @@ func (p Pod) validate() error {
 }
 
 // IsOwn reports whether an address is the one that each machine has on the device of its NAT64.
+//
+// Deprecated: The peer finds these addresses by their link.
 func IsOwn(a netip.Addr) bool { return a == own || a == formerOwn }

@@ -1,4 +1,4 @@
 package clat
 
-// RemoveUnusedRoutes does at once what the Device does some time after a change.
+// RemoveUnusedRoutes removes them without the usual delay.
 func (d *Device) RemoveUnusedRoutes() error { return d.removeUnusedRoutes() }

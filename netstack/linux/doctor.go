@@ -30,7 +30,7 @@ type Finding struct {
 	CutsOff bool   // the machine's pods don't reach other machines or the world
 	Lookups bool   // a firewall drops the DNS queries of pods
 	IPv4    bool   // only IPv4 suffers, so pods still reach each other
-	Advice  bool   // it may be what the machine's owner wants
+	Advice  bool   // the machine's owner may intend it
 }
 
 // String prints the finding in one line.

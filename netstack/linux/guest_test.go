@@ -215,12 +215,10 @@ func TestTheAdvisedMTUOfATunnelHasPassed(t *testing.T) {
 			a, b := tunnelled(t, "true")
 			b.sh(t, fmt.Sprintf(`nft 'table netdev wire { chain in { type filter hook ingress device slwg priority 0; meta length > %d drop; }; }'`,
 				path-60))
-			var said string
 			waitFor(t, fmt.Sprint("the advice ", path), func() bool { // a busy computer loses answers
 				found, err := a.CheckPaths([]string{"m2"})
 				check(t, err)
-				said = fmt.Sprint(found)
-				return strings.Contains(said, fmt.Sprintf(" to %d ", path))
+				return strings.Contains(fmt.Sprint(found), fmt.Sprintf(" to %d ", path))
 			})
 		})
 	}

@@ -240,7 +240,6 @@ func TestSmallUnderlay(t *testing.T) {
 	b.meet(a)
 	until(t, "a reaches b", func() bool { return a.reaches(b) })
 
-	// A burst of full packets tempts the device to send them as one.
 	until(t, "a burst arrives", func() bool {
 		_, err := try(a.path, fmt.Sprintf("ping -6 -c 20 -l 20 -W 5 -s 1232 %s | grep ' 20 received'", b.inside))
 		return err == nil

@@ -18,12 +18,12 @@ import (
 var rewriteDocs = flag.Bool("rewrite-docs", false, "rewrite docs/reference/machine.md")
 
 const (
-	referenceHead = `# What a peer takes from its machine
+	referenceHead = `# A peer's claims on its machine
 
 <!-- Generated from internal/base/claims; a test keeps it current. -->
 
 A machine needs Linux ` + claims.OldestKernel + ` or later, with IPv6 on its loopback interface.
-Its uplink needs IPv6 only to reach a machine without a tunnel. ` + "`peer doctor`" + ` names what is missing.
+Its uplink needs IPv6 only to reach a machine without a tunnel. ` + "`peer doctor`" + ` reports conflicts.
 `
 	aboutRanges = `Each machine uses the same ranges, behind its own address. Only the addresses in use have routes, so the
 machine still reaches other computers in these ranges. The pods' IPv6 range is a random /48 of fd00::/8.

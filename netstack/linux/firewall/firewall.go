@@ -89,7 +89,7 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 			f := set.finding(list)
 			// A doubt explains no other fault.
 			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" })
-			// A fix must not open to everybody what the owner may have opened to some.
+			// A fix must not open a port to everybody that the owner may have opened to a few.
 			f.Fix = ""
 			if len(list) > 0 {
 				f.Fix = set.finding(list).Fix
