@@ -21,9 +21,9 @@ const (
 	stallTime, stallSample = 10 * time.Second, 2 * time.Second
 	// minStallShare is the share of time that a stalled cgroup waits at least. Healthy pods stay near 0, also while they fill the cache.
 	minStallShare = 0.25
-	// minHeldShare is how much of their limit the pods hold at least if they are short of memory. With more room for the cache, a stall
-	// comes from data that doesn't fit, such as a large table, and the work still advances.
-	minHeldShare = 0.8
+	// maxShortRoom and maxShortAvailable are the shares of the pods' limit and of the machine's memory below which the pods are short of
+	// memory. With more room for the cache, a stall comes from data that doesn't fit, such as a large table, and the work still advances.
+	maxShortRoom, maxShortAvailable = 0.2, 0.1
 	// maxThrashingCache is the largest share of the pods' memory that the cache has while they thrash.
 	maxThrashingCache = 0.05
 	// maxThrashingBytes limits that on a large machine, where the same share has room for all programs.
@@ -145,10 +145,24 @@ func stallVictim(users []memoryUser, thrashing bool) (victim memoryUser, ok bool
 	return victim, anySuffers && victim.excess() > 0
 }
 
-// isShortOfMemory reports whether the pods hold a share of their limit, or other programs have taken the machine's memory.
-func (r *Runtime) isShortOfMemory(pods memoryUse, share float64) bool {
-	return (r.cfg.Memory > 0 && float64(pods.held()) >= share*float64(r.cfg.Memory)) || memory.IsShort()
+// spareMemory is the memory that is left for the pods' files.
+type spareMemory struct {
+	room      float64 // as a share of the pods' limit
+	available float64 // as a share of the machine's memory, which other programs take too
 }
+
+func (r *Runtime) spareMemory(pods memoryUse) spareMemory {
+	spare := spareMemory{room: 1, available: memory.AvailableShare()}
+	if r.cfg.Memory > 0 {
+		spare.room -= float64(pods.held()) / float64(r.cfg.Memory)
+	}
+	return spare
+}
+
+func (s spareMemory) isShort() bool { return s.room <= maxShortRoom || s.available < maxShortAvailable }
+
+// isExhausted reports whether the pods can't have more cache than while they thrash.
+func (s spareMemory) isExhausted() bool { return min(s.room, s.available) <= maxThrashingCache }
 
 // memoryUsers returns the containers that have processes. It asks no shim, since the shim of the very culprit may be slow.
 func (r *Runtime) memoryUsers(ctx context.Context) (users []memoryUser, err error) {
@@ -170,7 +184,8 @@ func (r *Runtime) memoryUsers(ctx context.Context) (users []memoryUser, err erro
 
 // endStall takes the memory of all pods at the beginning of a stall, and now.
 func (r *Runtime) endStall(ctx context.Context, before, pods memoryUse) error {
-	if !r.isShortOfMemory(pods, minHeldShare) {
+	spare := r.spareMemory(pods)
+	if !spare.isShort() {
 		return nil
 	}
 	users, err := r.memoryUsers(ctx)
@@ -178,7 +193,7 @@ func (r *Runtime) endStall(ctx context.Context, before, pods memoryUse) error {
 		return err
 	}
 	// With memory to spare, it is a container at its own limit that reads its cache again.
-	thrashing := pods.thrashesSince(before) && r.isShortOfMemory(pods, 1-maxThrashingCache)
+	thrashing := pods.thrashesSince(before) && spare.isExhausted()
 	victim, ok := stallVictim(users, thrashing)
 	if !ok {
 		return nil

@@ -69,3 +69,20 @@ func TestWaitsForTheDiskCountOnlyWhileThePodsThrash(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineThatIsShortOfMemoryMayStillHaveRoomForTheCache(t *testing.T) {
+	for _, c := range []struct {
+		spare            spareMemory
+		short, exhausted bool
+	}{
+		{spareMemory{room: 0.5, available: 0.5}, false, false},
+		{spareMemory{room: 0.1, available: 0.5}, true, false},
+		{spareMemory{room: 0.5, available: 0.08}, true, false}, // a file system's own cache has the rest
+		{spareMemory{room: 0.02, available: 0.5}, true, true},
+		{spareMemory{room: 0.5, available: 0.02}, true, true},
+	} {
+		if short, exhausted := c.spare.isShort(), c.spare.isExhausted(); short != c.short || exhausted != c.exhausted {
+			t.Errorf("%+v: short %v, exhausted %v; want %v, %v", c.spare, short, exhausted, c.short, c.exhausted)
+		}
+	}
+}

@@ -43,10 +43,13 @@ func systemMemory(total int64) int64 {
 	return min(max(total/5, 384<<20), 1<<30, total/2)
 }
 
-// IsShort reports whether less than a tenth of the machine's memory is free, or is cache that the kernel can drop.
-func IsShort() bool {
-	var total, free, available int64
+// AvailableShare returns the share of the machine's memory that is free, or is cache that the kernel can drop. It is 1 if unknown.
+func AvailableShare() float64 {
+	var total, free, available float64
 	info, _ := os.ReadFile("/proc/meminfo") // then nothing is scanned
-	_, err := fmt.Sscanf(string(info), "MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %d kB", &total, &free, &available)
-	return err == nil && available < total/10
+	_, err := fmt.Sscanf(string(info), "MemTotal: %g kB\nMemFree: %g kB\nMemAvailable: %g kB", &total, &free, &available)
+	if err != nil {
+		return 1
+	}
+	return available / total
 }

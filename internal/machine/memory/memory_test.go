@@ -16,3 +16,12 @@ func TestSystemHasTheMemoryThatItNeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestSomeOfTheMemoryIsAvailable(t *testing.T) {
+	if _, err := ForPods(0); err != nil {
+		t.Skip(err)
+	}
+	if got := AvailableShare(); got <= 0 || got >= 1 {
+		t.Errorf("got the share %v, want one between 0 and 1", got)
+	}
+}
