@@ -289,11 +289,13 @@ func (p place) refuse(field, format string, args ...any) {
 	p.of.errs = append(p.of.errs, errors.New(p.path+"."+field+": "+fmt.Sprintf(format, args...)))
 }
 
+const unreservedMemory = "a reservation needs a limit; without one, the service may be killed first when its machine runs out of memory"
+
 // reasons explains some of the settings that are omitted.
 var reasons = map[string]string{
-	"mem_reservation":                      "a reservation needs a limit",
+	"mem_reservation":                      unreservedMemory,
 	"deploy.resources.reservations.cpus":   "a reservation needs a limit",
-	"deploy.resources.reservations.memory": "a reservation needs a limit",
+	"deploy.resources.reservations.memory": unreservedMemory,
 
 	"dns":         "the address would lead elsewhere, so the pod uses the name servers of its machine",
 	"platform":    "each machine runs the image for its own processor",
