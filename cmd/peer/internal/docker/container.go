@@ -34,6 +34,7 @@ type Container struct {
 			MaximumRetryCount int
 		}
 		PortBindings map[string][]Binding // by the container's port, as in 80/tcp
+		ExtraHosts   []string             // as in NAME:ADDRESS
 	}
 	NetworkSettings struct {
 		Networks map[string]struct{ IPAddress, Gateway string }
@@ -87,6 +88,15 @@ func (c Container) Replica() int {
 // Files returns the Compose files that the container was made from.
 func (c Container) Files() []string {
 	return strings.FieldsFunc(c.Config.Labels[composeLabel+"project.config_files"], func(r rune) bool { return r == ',' })
+}
+
+// ExtraHosts returns the names that the container has been given addresses for.
+func (c Container) ExtraHosts() (names []string) {
+	for _, entry := range c.HostConfig.ExtraHosts {
+		name, _, _ := strings.Cut(entry, ":")
+		names = append(names, name)
+	}
+	return names
 }
 
 // Variable returns the value of an environment variable.

@@ -28,11 +28,16 @@ func (p *Plan) checkEntrances(others []docker.Container, accepted bool) {
 		}
 	}
 
+	remedy := ""
+	if len(losses) > 0 {
+		remedy = "Change what is left out above, publish a port, or add a Site with -f. "
+	}
+	losses = append(losses, p.strandedTunnels(others)...)
+
 	if accepted {
 		p.Warnings = append(p.Warnings, losses...)
 	} else if len(losses) > 0 {
-		p.refuse("%s\nDocker still serves. Change what is left out above, publish a port, or add a Site with -f. "+
-			"To take over anyway, add --allow-unreachable", strings.Join(losses, "\n"))
+		p.refuse("%s\nDocker still serves. %sTo take over anyway, add --allow-unreachable", strings.Join(losses, "\n"), remedy)
 	}
 }
 
@@ -96,21 +101,58 @@ func describePort(b docker.Binding, target string) string {
 func (p *Plan) lostProxies(service string, others []docker.Container) (lost []string) {
 	workload := p.project.Services[service].Workload
 	f := p.fields(workload)
-	if pod.HasHostPorts(f) || f.Has("spec.completions") || slices.ContainsFunc(p.edits, leadsTo(workload.Name)) {
+	own := p.containers[service][0]
+	if pod.HasHostPorts(f) || f.Has("spec.completions") || isTunnel(own) || slices.ContainsFunc(p.edits, leadsTo(workload.Name)) {
 		return nil
 	}
 
-	dropped := p.dropped
-	if slices.ContainsFunc(p.edits, isSite) { // they replace the proxy, whose network also has the database
-		dropped = slices.DeleteFunc(slices.Clone(dropped), func(c docker.Container) bool { return !isTunnel(c) })
-	}
-	for _, c := range slices.Concat(others, dropped) {
-		isProxy := c.State.Running && (c.Publishes("80") || c.Publishes("443") || isTunnel(c))
-		if isProxy && len(commonNetworks(c, p.containers[service][0])) > 0 {
+	foreign := filter(others, func(c docker.Container) bool { return c.State.Running && (hasWebPort(c) || isTunnel(c)) })
+	dropped := filter(p.dropped, func(c docker.Container) bool {
+		return (isProxy(c) || isTunnel(c)) && p.project.MayBeBehind(service, c.Service())
+	})
+	for _, c := range slices.Concat(foreign, dropped) {
+		if len(commonNetworks(c, own)) > 0 {
 			lost = append(lost, "Docker's container "+c.Name)
 		}
 	}
 	return lost
+}
+
+// strandedTunnels describes the tunnels that go on running, and may lead to a proxy that is left out.
+func (p *Plan) strandedTunnels(others []docker.Container) (losses []string) {
+	check := func(tunnel docker.Container, extraHosts []string) {
+		for _, proxy := range filter(p.dropped, isProxy) {
+			names := slices.Compact([]string{proxy.Service(), proxy.Name})
+			redirected := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(extraHosts, name) })
+			if !tunnel.State.Running || !isTunnel(tunnel) || redirected || len(commonNetworks(tunnel, proxy)) == 0 {
+				continue
+			}
+
+			losses = append(losses, fmt.Sprintf(`the tunnel %s will no longer reach %s; to lead it to the sites instead, `+
+				`give it extra_hosts: ["%s:host-gateway"]`, tunnel.Name, proxy.Service(), strings.Join(names, `:host-gateway", "`)))
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(p.containers)) {
+		check(p.containers[name][0], p.fields(p.project.Services[name].Workload).Keys("spec.extraHosts"))
+	}
+	for _, c := range others {
+		check(c, c.ExtraHosts())
+	}
+	return losses
+}
+
+// proxyImages lists the usual reverse proxies. Behind a tunnel, they publish no port.
+var proxyImages = []string{"caddy", "caddy-docker-proxy", "haproxy", "nginx", "nginx-proxy", "nginx-proxy-manager", "swag", "traefik"}
+
+func isProxy(c docker.Container) bool {
+	return hasWebPort(c) || slices.Contains(proxyImages, imageName(c))
+}
+
+func hasWebPort(c docker.Container) bool { return c.Publishes("80") || c.Publishes("443") }
+
+func filter(all []docker.Container, keep func(docker.Container) bool) []docker.Container {
+	return slices.DeleteFunc(slices.Clone(all), func(c docker.Container) bool { return !keep(c) })
 }
 
 // leadsTo returns a test for the sites with a route to a service.

@@ -61,31 +61,69 @@ func TestALostWayInIsRefusedUnlessAccepted(t *testing.T) {
 	}
 }
 
+const siteLabels = "labels: ['traefik.http.routers.r.rule=Host(`a.test`)']"
+
+func withImage(c docker.Container, image string) docker.Container {
+	c.Config.Image = image
+	return c
+}
+
+// lossesOf returns the ways in that a plan would lose.
+func lossesOf(p *Plan, others ...docker.Container) string {
+	p.Warnings = nil
+	p.checkEntrances(others, true)
+	return strings.ReplaceAll(strings.Join(p.Warnings, "; "), "clients will no longer reach ", "")
+}
+
 func TestAnOwnProxyThatIsLeftOutIsALostWayIn(t *testing.T) {
-	const labels = "labels: ['traefik.http.routers.r.rule=Host(`a.test`)']"
-	app, proxy := inspected(t, "a", ""), inspected(t, "proxy", `"443/tcp": [{"HostPort": "443"}]`)
-	stopped := proxy
+	const lostB = "b through Docker's container front1"
+	bare := inspected(t, "front", "")
+	public := inspected(t, "front", `"443/tcp": [{"HostPort": "443"}]`)
+	stopped := public
 	stopped.State.Running = false
 
 	for _, tt := range []struct {
-		settings string
-		proxy    docker.Container
-		lost     bool
-	}{{"expose: [80]", proxy, true}, {"expose: [80]", stopped, false}, {labels, proxy, false}} {
-		files := planOf(t, tt.settings, app)
-		own := []docker.Container{app, tt.proxy, inspected(t, "watchtower", "")}
-		p := match(files.project, files.edits, own, nil, []string{"proxy", "watchtower"})
-		p.checkEntrances(nil, false)
-		if err := errors.Join(p.problems...); (err != nil) != tt.lost {
-			t.Errorf("%s, proxy runs %v: got %v, want a loss: %v", tt.settings, tt.proxy.State.Running, err, tt.lost)
+		a, front  string
+		container docker.Container
+		want      string
+	}{
+		{siteLabels, "image: nginx", public, lostB},
+		{siteLabels, "image: nginx", withImage(bare, "nginx:1"), lostB},
+		{siteLabels, "image: nginx", stopped, ""},
+		{siteLabels, "image: watchtower", bare, ""},
+		{siteLabels, "image: traefik", public, ""},
+		{"ports: ['8080:80'], depends_on: [b]", "image: nginx", public, ""},
+		{"ports: ['8080:80'], depends_on: [b]", "image: cloudflared", withImage(bare, "cloudflared"), ""},
+		{"ports: ['8080:80'], depends_on: [b]", "image: nginx, depends_on: [b]", public, lostB},
+	} {
+		text := fmt.Sprintf("services: {a: {image: a, expose: [80], %s}, b: {image: a, expose: [80]}, front: {%s}}", tt.a, tt.front)
+		p := planWithout(t, text, []string{"front"}, inspected(t, "a", ""), inspected(t, "b", ""), tt.container)
+		if got := lossesOf(p); got != tt.want {
+			t.Errorf("%s: got %q, want %q", text, got, tt.want)
+		}
+	}
+}
+
+func TestATunnelNeedsTheNameOfAProxyThatIsLeftOut(t *testing.T) {
+	const services = "services: {a: {image: a, expose: [80], " + siteLabels + "}, traefik: {image: traefik}%s}"
+	const lost = `the tunnel tunnel1 will no longer reach traefik; to lead it to the sites instead, ` +
+		`give it extra_hosts: ["traefik:host-gateway", "traefik1:host-gateway"]`
+	app, proxy := inspected(t, "a", ""), withImage(inspected(t, "traefik", ""), "traefik:v3")
+	tunnel := withImage(inspected(t, "tunnel", ""), "cloudflare/cloudflared")
+
+	for settings, want := range map[string]string{"": lost, "extra_hosts: ['traefik:host-gateway']": ""} {
+		p := planWithout(t, fmt.Sprintf(services, ", tunnel: {image: a, "+settings+"}"), []string{"traefik"}, app, proxy, tunnel)
+		if got := lossesOf(p); got != want {
+			t.Errorf("an own tunnel with %q: got %q, want %q", settings, got, want)
 		}
 	}
 
-	db := inspected(t, "db", "")
-	files := planOf(t, labels+"}, db: {image: a", app, db)
-	p := match(files.project, files.edits, []docker.Container{app, db, proxy}, nil, []string{"proxy"})
-	p.checkEntrances(nil, false)
-	if err := errors.Join(p.problems...); err != nil {
-		t.Errorf("a database on the network of a proxy that sites replace: %v", err)
+	redirected, stopped, apart := tunnel, tunnel, tunnel
+	redirected.HostConfig.ExtraHosts = []string{"traefik:host-gateway"}
+	stopped.State.Running = false
+	apart.NetworkSettings.Networks = nil
+	p := planWithout(t, fmt.Sprintf(services, ""), []string{"traefik"}, app, proxy)
+	if got := lossesOf(p, tunnel, redirected, stopped, apart); got != lost {
+		t.Errorf("tunnels of other projects: got %q, want %q", got, lost)
 	}
 }

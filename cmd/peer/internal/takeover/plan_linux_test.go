@@ -29,11 +29,16 @@ func named(volume, target string) docker.Mount {
 
 // planOf matches containers with a project whose service a has some settings.
 func planOf(t *testing.T, settings string, own ...docker.Container) *Plan {
+	return planWithout(t, "volumes: {data: {}}\nservices: {a: {image: a, "+settings+"}}", nil, own...)
+}
+
+// planWithout matches containers with a Compose file, of which some services are left out.
+func planWithout(t *testing.T, text string, without []string, own ...docker.Container) *Plan {
 	file := filepath.Join(t.TempDir(), "compose.yaml")
-	if err := os.WriteFile(file, []byte("volumes: {data: {}}\nservices: {a: {image: a, "+settings+"}}"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	project, err := compose.Read(t.Context(), compose.Options{Files: []string{file}, Name: "p"})
+	project, err := compose.Read(t.Context(), compose.Options{Files: []string{file}, Name: "p", Without: without})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +50,7 @@ func planOf(t *testing.T, settings string, own ...docker.Container) *Plan {
 	known := map[string]docker.Volume{
 		"v": {Driver: "local"}, "w": {Driver: "local"}, "nfs": {Driver: "local", Options: map[string]string{"device": ":/export"}},
 	}
-	return match(project, edits, own, known, nil)
+	return match(project, edits, own, known, without)
 }
 
 func TestDataWithoutItsCounterpartIsRefused(t *testing.T) {

@@ -65,9 +65,12 @@ func sharesNetwork(f api.Fields) bool { return slices.Contains(f.Strings("spec.h
 // tunnelImages lists programs that bring visitors in over an outgoing connection, which no closed port stops.
 var tunnelImages = []string{"cloudflared", "frpc", "netbird", "newt", "ngrok", "rathole", "tailscale", "zerotier"}
 
-func isTunnel(c docker.Container) bool {
+func isTunnel(c docker.Container) bool { return slices.Contains(tunnelImages, imageName(c)) }
+
+// imageName returns the last part of the name of a container's image, without its tag.
+func imageName(c docker.Container) string {
 	name, _, _ := strings.Cut(path.Base(c.Config.Image), ":")
-	return slices.Contains(tunnelImages, strings.TrimSuffix(name, "@sha256"))
+	return strings.TrimSuffix(name, "@sha256")
 }
 
 // holdTunnel keeps a service out of the trial, unless another one needs it.

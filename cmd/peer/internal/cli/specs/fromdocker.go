@@ -17,9 +17,15 @@ A takeover needs the role admin, and refuses files whose mounts or variables dif
 service without a health check or ports is ready after a few seconds, or after 30 if it has crashed. A read-only mount
 that is too large for a config becomes a volume. A directory that has become a volume stays one until you rename it.
 
-It stops before Docker does if a service would lose a way in: a published port, a route of its labels, HTTPS for a host,
-or, for a service without ports and sites, a proxy or tunnel of another project in its network. A Site that you add with
--f replaces the routes of its service. --yes does not accept such a loss; --allow-unreachable does.`
+It stops before Docker does if a service would lose a way in: a published port, a route in its labels or in Traefik's
+files, or HTTPS for a host. A Site that you add with -f replaces the routes of its service. --yes does not accept such a
+loss; --allow-unreachable does.
+
+A service without ports and sites also loses a proxy or tunnel in its network that belongs to another project, or that
+--without leaves out. One that is left out counts for the services that its command or mounted settings name. If these
+don't show its routes, it also counts for those in its depends_on, those with VIRTUAL_HOST, and those on which no other
+service depends. A tunnel that stays loses a proxy in its network that is left out, unless its extra_hosts have the
+name of the proxy's service or container.`
 
 // fromDocker holds the flags of `peer deploy --from-docker`.
 type fromDocker struct{ on, noFallback, allowUnreachable, agreed bool }
