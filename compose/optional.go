@@ -130,12 +130,7 @@ func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []s
 		return err
 	}
 
-	for _, spec := range p.beside {
-		if len(site.Routes(spec.Fields)) > 0 {
-			sites[spec.Key] = spec.Fields
-		}
-	}
-
+	sites = p.withBeside(sites)
 	wanted := maps.Clone(p.Objects)
 	for _, route := range p.optional {
 		key := siteKey(p.Namespace, route.host)
@@ -157,10 +152,21 @@ func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []s
 	return nil
 }
 
+// withBeside returns some sites together with those that are applied beside the files.
+func (p *Project) withBeside(sites map[api.Key]api.Fields) map[api.Key]api.Fields {
+	sites = maps.Clone(sites)
+	for _, spec := range p.beside {
+		if len(site.Routes(spec.Fields)) > 0 {
+			sites[spec.Key] = spec.Fields
+		}
+	}
+	return sites
+}
+
 // isHandWritten reports whether labels can't have made a site.
 func isHandWritten(f api.Fields) bool {
 	services := servicesOf(f)
-	return guardsAllRoutes(f) || (len(services) > 0 && !hasConvertedRoute(f, services))
+	return hasGuard(f, "spec") || (len(services) > 0 && !hasConvertedRoute(f, services))
 }
 
 // servicesOf returns the names that the routes of a site lead to.
@@ -180,9 +186,14 @@ func (r optionalRoute) rival(own api.Key, sites map[api.Key]api.Fields) string {
 		if len(hosts) == 0 { // it gets any other host
 			serves = key.Namespace == own.Namespace && slices.Contains(servicesOf(sites[key]), nameOf(r.service))
 		}
-		if key == own || (serves && !site.IsInternal(sites[key])) {
-			return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", key, r.host)
+		if key != own && (!serves || site.IsInternal(sites[key])) {
+			continue
 		}
+		if key.Namespace != own.Namespace {
+			return fmt.Sprintf("%s serves %s, and a host belongs to one project; put both services into one, or give each its own host",
+				key, r.host)
+		}
+		return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", key, r.host)
 	}
 	return ""
 }

@@ -33,7 +33,7 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 // the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
 // service that has joined the pod of another, or has changed between job and deployment, and a site whose labels are left out.
 // Images that were not built stay as deployed, and volumes keep their settings.
-// It fails if sites depend on a PROXY_PROJECT that is not set.
+// It fails if sites depend on a PROXY_PROJECT that is not set, or if a site would bypass a guard in another project's labels.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -46,6 +46,10 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
 	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c)); err != nil {
+		return nil, err
+	}
+	guards, err := p.trackGuards(ctx, c)
+	if err != nil {
 		return nil, err
 	}
 
@@ -90,6 +94,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if shared != "" {
 		p.Objects[own][inventoryProxy] = api.Str(shared)
 	}
+	if guards != "" {
+		p.Objects[own][inventoryGuards] = api.Str(guards)
+	}
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c), p.linkProjects(ctx, c)); err != nil {
 		return nil, err
 	}
@@ -100,7 +107,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 // hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without
 // a guard for the whole site. Otherwise a person may have replaced it.
 func hasConvertedRoute(f api.Fields, services []string) bool {
-	if len(services) == 0 || guardsAllRoutes(f) {
+	if len(services) == 0 || hasGuard(f, "spec") {
 		return false
 	}
 	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
@@ -108,9 +115,9 @@ func hasConvertedRoute(f api.Fields, services []string) bool {
 	})
 }
 
-// guardsAllRoutes reports whether a site has a guard of its own, which labels never give it.
-func guardsAllRoutes(f api.Fields) bool {
-	return f.Has("spec.allow") || f.Has("spec.auth.basic") || f.Has("spec.auth.forward")
+// hasGuard reports whether a site has a guard at a route, or at "spec" for all routes. Labels never give it the latter.
+func hasGuard(f api.Fields, at string) bool {
+	return f.Has(at+".allow") || f.Has(at+".auth.basic") || f.Has(at+".auth.forward")
 }
 
 // otherWorkload returns the job with a deployment's name, and the other way round. For other kinds it returns no valid key.

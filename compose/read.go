@@ -64,6 +64,8 @@ type Project struct {
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
 	labelled map[api.Key][]string
+	// guards lists the paths for which their labels may refuse visitors.
+	guards []hostGuard
 	// optional lists the routes that give way instead of failing an apply. fallback holds the sites without them; it is nil if there
 	// are no such routes, or if the project would then be refused.
 	optional []optionalRoute
@@ -231,6 +233,7 @@ func (p *conversion) convert(without []string) error {
 		s.convert()
 	}
 	finishSites(p)
+	p.guards = findHostGuards(p)
 	noteSharedSecrets(p)
 	p.joinGuests()
 	p.overlapOnVolumes()

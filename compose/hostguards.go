@@ -1,0 +1,197 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/proxy"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/site"
+)
+
+// A proxy merges the routes of all projects for a host, but a site belongs to one project. So a guard in one project's labels is lost
+// if the site of another serves its paths. The apply that comes later is refused.
+
+// inventoryGuards lists the project's guards for hosts that it has no site for, each as HOST/PATH.
+const inventoryGuards = "spec.values.guards"
+
+// hostGuard is a path of a host for which a label may refuse visitors.
+type hostGuard struct {
+	label      string // its place in the files
+	host, path string
+}
+
+// findHostGuards returns the guards in the labels of the selected services, whether their routes are converted or not.
+func findHostGuards(p *conversion) (guards []hostGuard) {
+	for _, name := range p.source.ServiceNames() {
+		r, at := p.proxies.routers[name], "services."+name+".labels."
+		for _, router := range r.names() {
+			if !r.access[router].Private && !r.leadsToProxy(router) && r.guards(router, p.proxies.middlewares) {
+				guards = append(guards, guardsOfRule(at+router, r.rule(router))...)
+			}
+		}
+		for _, block := range caddyBlocks(r.labels) {
+			guards = append(guards, guardsOfBlock(at+block, r.labels[block], r.labels.Below(block))...)
+		}
+	}
+	return guards
+}
+
+// guardsOfRule returns the paths that a guarding router takes on the hosts that it names.
+func guardsOfRule(label string, rule proxy.Rule) (guards []hostGuard) {
+	for _, host := range rule.Hosts() {
+		for _, path := range append(rule.Paths(), proxy.Path{Text: "/"}) {
+			if rule.MayTake(host, path.Text) {
+				guards = append(guards, hostGuard{label, host, path.Text})
+			}
+		}
+	}
+	return guards
+}
+
+// guardsOfBlock returns the paths that a block of Caddy may guard. One that handles no path itself guards those of the other blocks.
+func guardsOfBlock(label, addresses string, block proxy.Settings) (guards []hostGuard) {
+	mayGuard := func(setting string) bool { return mayGuardInCaddy(addresses, setting, block[setting]) }
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(block)), mayGuard) {
+		return nil
+	}
+
+	for _, address := range proxy.List(addresses) {
+		paths := proxy.CaddyPaths(address, block)
+		if len(paths) == 0 {
+			paths = []proxy.Path{{Text: "/", IsPrefix: true}}
+		}
+		for _, path := range paths {
+			if !path.IsPublic() {
+				guards = append(guards, hostGuard{label, proxy.CaddyHost(address), cmp.Or(path.Text, "/")})
+			}
+		}
+	}
+	return guards
+}
+
+// isLostIn reports whether a site sends the guard's path to a service, by another route than a guarded one for just this path.
+func (g hostGuard) isLostIn(f api.Fields) bool {
+	var best site.Route
+	for _, r := range site.Routes(f) {
+		if len(r.Weights) > 0 && strings.HasPrefix(g.path+"/", r.Path) && len(r.Path) >= len(best.Path) {
+			best = r
+		}
+	}
+
+	isOwn := strings.TrimSuffix(best.Path, "/") == strings.TrimSuffix(g.path, "/")
+	return best.At != "" && !(isOwn && hasGuard(f, best.At))
+}
+
+// siteIn returns the public site that gets the requests for the guard's host by its name or a wildcard, or the zero key.
+func (g hostGuard) siteIn(sites map[api.Key]api.Fields) api.Key {
+	_, domain, _ := strings.Cut(g.host, ".")
+	for _, host := range []string{g.host, "*." + domain} {
+		for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
+			if slices.Contains(sites[key].Strings("spec.hosts"), host) && !site.IsInternal(sites[key]) {
+				return key
+			}
+		}
+	}
+	return api.Key{}
+}
+
+// trackGuards returns the value of inventoryGuards after the apply. It fails if a site from one project's labels would serve the paths
+// that another's labels guard.
+func (p *Project) trackGuards(ctx context.Context, c Cluster) (string, error) {
+	if len(p.labelled) == 0 {
+		return "", nil
+	}
+	deployed, err := visible(ctx, c, "Site")
+	if err != nil {
+		return "", err
+	}
+
+	sites, addsRoutes := maps.Clone(deployed), false
+	for key := range p.labelled {
+		if f := p.Objects[key]; f != nil {
+			sites[key] = f
+			addsRoutes = addsRoutes || !slices.Equal(pathsOf(f), pathsOf(deployed[key]))
+		}
+	}
+	sites = p.withBeside(sites)
+
+	var unserved []string
+	for _, g := range p.guards {
+		if p.Objects[siteKey(p.Namespace, g.host)] != nil {
+			continue // that site honours the guard, and the peer refuses a second one for the host
+		}
+		if err := p.refuseLostGuard(ctx, c, g, sites); err != nil {
+			return "", err
+		}
+		unserved = append(unserved, g.host+g.path)
+	}
+
+	if addsRoutes {
+		err = p.refuseBypasses(ctx, c, sites, deployed)
+	}
+	return strings.Join(unique(unserved), " "), err
+}
+
+func pathsOf(f api.Fields) (paths []string) {
+	for _, r := range site.Routes(f) {
+		paths = append(paths, r.Path)
+	}
+	return paths
+}
+
+// refuseLostGuard fails if a site from the labels of another project serves the path of one of this project's guards.
+func (p *Project) refuseLostGuard(ctx context.Context, c Cluster, g hostGuard, sites map[api.Key]api.Fields) error {
+	key := g.siteIn(sites)
+	if key.Namespace == p.Namespace || !g.isLostIn(sites[key]) || isHandWritten(sites[key]) {
+		return nil
+	}
+
+	o, err := get(ctx, c, config.Key(key.Namespace, inventory))
+	if err != nil || !slices.Contains(strings.Fields(api.Fields(o.GetFields()).String(inventoryField)), key.Kind+"/"+key.Name) {
+		return err
+	}
+	return fmt.Errorf("%s: it may guard %s%s, which %s serves without that guard; %s", g.label, g.host, g.path, key, oneProjectPerHost(key))
+}
+
+// refuseBypasses fails if one of this project's sites would begin to serve a path that the labels of another project guard.
+func (p *Project) refuseBypasses(ctx context.Context, c Cluster, sites, deployed map[api.Key]api.Fields) error {
+	services, err := visible(ctx, c, "Service")
+	if err != nil {
+		return err
+	}
+	var others []string
+	for key := range services {
+		if key.Namespace != p.Namespace {
+			others = append(others, key.Namespace)
+		}
+	}
+
+	for _, other := range unique(others) {
+		o, err := get(ctx, c, config.Key(other, inventory))
+		if err != nil {
+			return err
+		}
+		for text := range strings.FieldsSeq(api.Fields(o.GetFields()).String(inventoryGuards)) {
+			host, path, _ := strings.Cut(text, "/")
+			g := hostGuard{host: host, path: "/" + path}
+			key := g.siteIn(sites)
+			if p.Objects[key] != nil && !isHandWritten(sites[key]) && g.isLostIn(sites[key]) && !g.isLostIn(deployed[key]) {
+				return fmt.Errorf("the labels of project %s may guard %s, which %s would serve without that guard; %s",
+					other, text, key, oneProjectPerHost(key))
+			}
+		}
+	}
+	return nil
+}
+
+// oneProjectPerHost is the remedy for a guard that is lost in a site.
+func oneProjectPerHost(key api.Key) string {
+	return fmt.Sprintf("a host belongs to one project, so put both services into one, or give each its own host; "+
+		"or replace the labels in project %s with a Site that guards the path (see `peer explain site`)", key.Namespace)
+}

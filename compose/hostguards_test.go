@@ -1,0 +1,87 @@
+package compose
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+)
+
+// applyLabels applies a project with one labelled service behind a shared proxy.
+func (h homelab) applyLabels(t *testing.T, name, labels string) (*Project, error) {
+	t.Helper()
+	files := behindTraefik("", middlewares+"lan.ipallowlist.sourcerange=10.0.0.0/8, "+middlewares+"zip.compress=true", "")
+	if strings.HasPrefix(labels, "caddy") {
+		files = behindCaddy("", "")
+	}
+	p := mustReadShared(t, with(files, "app/compose.yaml", "name: "+name+"\n"+fmt.Sprintf(onEdge, labels, "")))
+
+	_, err := p.Track(t.Context(), h, false)
+	if err == nil {
+		maps.Copy(h.objects, p.Objects)
+	}
+	return p, err
+}
+
+const (
+	adminRouter = `traefik.http.routers.b.rule: 'Host("a.test") && PathPrefix("/admin")', traefik.http.routers.b.middlewares: `
+	adminBlock  = `caddy: a.test, caddy.handle_path: "/admin/*", caddy.handle_path.reverse_proxy: "{{upstreams}}", `
+)
+
+func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
+	for name, c := range map[string]struct {
+		open, guard string
+		hasSite     bool
+	}{
+		"an allow list":           {ruleLabel, adminRouter + "lan", true},
+		"an unknown middleware":   {ruleLabel, adminRouter + "sso@file", false},
+		"a handle of Caddy":       {caddyRoute, adminBlock + "caddy.handle_path.basic_auth.ada: hash", false},
+		"a block with only users": {caddyRoute, `caddy: a.test, caddy.basic_auth: "/admin/*", caddy.basic_auth.ada: hash`, false},
+	} {
+		h := homelab{objects: map[api.Key]api.Fields{}}
+		h.applyLabels(t, "wiki", c.open)
+		if _, err := h.applyLabels(t, "adm", c.guard); err == nil || !strings.Contains(err.Error(), "site/wiki/a-test serves without") {
+			t.Errorf("%s after the open site: got %v, want a refusal", name, err)
+		}
+
+		h.remove("wiki")
+		if _, err := h.applyLabels(t, "adm", c.guard); err != nil {
+			t.Fatalf("%s alone: %v", name, err)
+		}
+		if c.hasSite { // the peer refuses a second one
+			continue
+		}
+		if _, err := h.applyLabels(t, "wiki", c.open); err == nil || !strings.Contains(err.Error(), "labels of project adm may guard a.test/") {
+			t.Errorf("%s before the open site: got %v, want a refusal", name, err)
+		}
+	}
+}
+
+func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
+	const docs = `traefik.http.routers.a.rule: 'Host("a.test") && PathPrefix("/docs")'`
+	for name, c := range map[string]struct{ first, second string }{
+		"no guard":          {ruleLabel, adminRouter + "zip"},
+		"another path":      {docs, adminRouter + "lan"},
+		"the same labels":   {adminRouter + "lan", adminRouter + "lan"},
+		"the guard's first": {adminRouter + "lan", ruleLabel + ", traefik.http.routers.a.middlewares: zip"},
+	} {
+		h := homelab{objects: map[api.Key]api.Fields{}}
+		h.applyLabels(t, "first", c.first)
+		p, err := h.applyLabels(t, "second", c.second)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		leavesOut(t, p, "a host belongs to one project")
+	}
+}
+
+func TestAWrittenSiteMayServeThePathsOfAnotherProject(t *testing.T) {
+	h := homelab{objects: map[api.Key]api.Fields{}}
+	h.applyLabels(t, "wiki", ruleLabel)
+	h.objects[siteKey("wiki", "a.test")] = api.Fields{"spec.hosts": api.List("a.test"), "spec.to": api.Str("web:80")}
+	if _, err := h.applyLabels(t, "adm", adminRouter+"lan"); err != nil {
+		t.Error(err)
+	}
+}
