@@ -164,7 +164,7 @@ func (o *routeOptions) caddySetting(site, setting, value string) bool {
 		o.set(api.Child("headers.response", removed), api.Str(strings.TrimSpace(strings.ReplaceAll(proxy.Unquote(value), "\n", " "))))
 		return remove == (value == "")
 	case dispensableInCaddy().MatchString(setting):
-		o.optional, o.skipped = true, append(o.skipped, directive)
+		o.optional, o.skipped = true, append(o.skipped, "the setting "+dispensableInCaddy().FindStringSubmatch(setting)[1])
 	default:
 		return false
 	}

@@ -37,12 +37,13 @@ func (r optionalRoute) label() string {
 // simpleRule matches the rules, without spaces, that all releases convert.
 var simpleRule = lazy.Regexp("^(Host\\([^)]+\\)((\\|\\|Host\\([^)]+\\))*|&&PathPrefix\\(`[^`]+`\\))|HostSNI\\(`[^`]+`\\))$")
 
-// noteIfOptional records the router's route for a host, if its middlewares, its rule or its network make it optional.
+// noteIfOptional records the router's route for a host, if its middlewares, its rule, its network or a constraint make it optional.
 func (r traefikRouter) noteIfOptional(host string, byMiddleware bool) {
 	s := r.service
 	written := proxy.Fold(labelsOf(s.source.AllServices()[s.in.Name]))[r.name+".rule"] // a default rule is not among them
 	mayBeShared := len(s.proxies.shared) > 0 && r.labels[r.name+".middlewares"] != ""
-	if byMiddleware || mayBeShared || s.hasHostNetwork() || !simpleRule().MatchString(strings.ReplaceAll(written, " ", "")) {
+	isSimple := simpleRule().MatchString(strings.ReplaceAll(written, " ", ""))
+	if byMiddleware || mayBeShared || r.byComposeLabels || s.hasHostNetwork() || !isSimple {
 		s.optional = append(s.optional, optionalRoute{s.in.Name, host, r.name})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -28,10 +29,10 @@ type proxies struct {
 // readProxies needs the project as Docker would run it: with its profiles, and with the services of [Options.Without].
 func readProxies(p *conversion) *proxies {
 	all := &proxies{routers: map[string]*routers{}, middlewares: proxy.Settings{}}
-	for _, c := range findContainers(p.withShared(), proxy.Container.IsCaddy) {
+	for _, c := range p.findProxies(proxy.Container.IsCaddy) {
 		all.caddies, all.containers = append(all.caddies, proxy.ReadCaddy(c)), append(all.containers, c)
 	}
-	for _, c := range findContainers(p.withShared(), proxy.Container.IsTraefik) {
+	for _, c := range p.findProxies(proxy.Container.IsTraefik) {
 		all.traefiks, all.containers = append(all.traefiks, proxy.ReadTraefik(c)), append(all.containers, c)
 	}
 	if len(all.traefiks) == 0 {
@@ -115,8 +116,24 @@ func (all *proxies) withRoutes(own *types.Project) []string {
 	})
 }
 
-// findContainers returns the selected services that match. If no project has one, it returns the matching ones of other profiles, and
-// those of the first project only if no other has any: a shared proxy is more likely to run than one that is left out here.
+// findProxies returns the proxies of one kind: those of the projects that proxyVariable names, or else this project's own.
+func (p *conversion) findProxies(matches func(proxy.Container) bool) []proxy.Container {
+	if p.namesItself {
+		return findContainers(append(slices.Clone(p.shared), p), matches)
+	}
+	shared := findContainers(p.shared, matches)
+	if len(shared) == 0 {
+		return findContainers([]*conversion{p}, matches)
+	}
+
+	for _, c := range containersAmong(p, p.source.Services, matches) {
+		p.note("the settings of service %s don't count, since %s names another proxy; if both serve the public, add . to its list",
+			c.Service.Name, proxyVariable)
+	}
+	return shared
+}
+
+// findContainers returns the selected services that match, or else the matching ones of other profiles.
 func findContainers(projects []*conversion, matches func(proxy.Container) bool) (found []proxy.Container) {
 	for _, p := range projects {
 		found = append(found, containersAmong(p, p.source.Services, matches)...)
@@ -125,16 +142,45 @@ func findContainers(projects []*conversion, matches func(proxy.Container) bool) 
 		return found
 	}
 
-	for _, p := range slices.Concat(projects[1:], projects[:1]) {
-		if p == projects[0] && len(found) > 0 {
-			break
-		}
+	for _, p := range projects {
 		for _, c := range containersAmong(p, p.source.DisabledServices, matches) {
 			c.Service.Environment, c.Unreadable = p.environmentOf(c.Service)
 			found = append(found, c)
 		}
 	}
 	return found
+}
+
+// omitProxyAliases reports the names by which services reached a proxy that does not run as a part of the project.
+func omitProxyAliases(p *conversion) {
+	for _, c := range p.proxies.containers {
+		name := c.Service.Name
+		if c.Project.Name != p.source.Name {
+			name = c.Project.Name + "/" + name
+		}
+		if _, runs := p.source.Services[name]; runs {
+			continue
+		}
+
+		for network, n := range c.Service.Networks {
+			if aliases := value(n).Aliases; len(aliases) > 0 && p.isOn(c.Project.Networks[network].Name) {
+				place{p, "services." + name}.omit("networks."+network+".aliases", "the proxy's names are gone (%s), so pods ask DNS for them; "+
+					"to lead one to the sites, give its clients extra_hosts: [\"%s:host-gateway\"]", strings.Join(aliases, ", "), aliases[0])
+			}
+		}
+	}
+}
+
+// isOn reports whether a selected service is on the network with a name in Docker.
+func (p *conversion) isOn(network string) bool {
+	for _, s := range p.source.Services {
+		for key := range s.Networks {
+			if p.source.Networks[key].Name == network {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func containersAmong(p *conversion, services types.Services, matches func(proxy.Container) bool) (found []proxy.Container) {

@@ -180,6 +180,8 @@ type conversion struct {
 	lines     settingLines
 	errs      []error
 	building  bool
+	// namesItself means that proxyVariable lists this project, too.
+	namesItself bool
 	// hasCluster means that the deployed objects are known.
 	hasCluster bool
 	builds     []Build
@@ -234,7 +236,9 @@ func (p *conversion) convert(without []string) error {
 	}
 	finishSites(p)
 	p.guards = findHostGuards(p)
+	omitProxyAliases(p)
 	noteSharedSecrets(p)
+	noteSecretHeaders(p)
 	p.joinGuests()
 	p.overlapOnVolumes()
 	p.describeServices()

@@ -32,6 +32,8 @@ type routers struct {
 	defaulted map[string]*proxy.Traefik
 	// unlabelled says that only the lack of a label of Traefik keeps the service from getting a default rule.
 	unlabelled bool
+	// byComposeLabels says that a proxy's constraints admit the service only by the labels that Compose adds.
+	byComposeLabels bool
 
 	converted []string    // the routers that sites replace
 	routes    []hostRoute // those that they have made
@@ -47,6 +49,7 @@ func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
 	seen := c.WithComposeLabels(written)
 	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(seen) != "" })
 	r.ignored = len(readers) == 0
+	r.byComposeLabels = slices.ContainsFunc(readers, func(t *proxy.Traefik) bool { return t.Ignores(written) != "" })
 	r.addDefaultRules(c, readers)
 
 	for _, router := range r.names() {
@@ -76,7 +79,8 @@ func (r *routers) addDefaultRules(c proxy.Container, readers []*proxy.Traefik) {
 	first := slices.IndexFunc(readers, (*proxy.Traefik).HasDefaultRule)
 	list := r.httpRouters(c, first >= 0)
 	if !hasSetting(r.labels, "traefik.") {
-		r.unlabelled = len(list) > 0 && !c.IsTraefik()
+		reaches := func(t *proxy.Traefik) bool { return t.HasDefaultRule() && t.Reaches(c) }
+		r.unlabelled = len(list) > 0 && !c.IsTraefik() && slices.ContainsFunc(readers, reaches)
 		return
 	}
 

@@ -86,6 +86,7 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 	}
 	file := resolved(p.computer, o.Files[0])
 	if slices.ContainsFunc(own.Files, func(path string) bool { return resolved(p.computer, path) == file }) {
+		p.namesItself = true
 		return nil
 	}
 

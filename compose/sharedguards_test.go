@@ -33,16 +33,24 @@ func withDefaultRule(t *testing.T, rule, flags, services string) *Project {
   proxy: {image: traefik, ports: ["80:80"], command: ['--providers.docker.defaultRule=%s', %s]}}`, services, rule, flags)})
 }
 
-func TestAnInactiveProxyDoesNotOverrideTheSharedOne(t *testing.T) {
+func TestAnOwnProxyDoesNotOverrideTheSharedOne(t *testing.T) {
 	files := behindTraefik("", middlewares+"m.ipallowlist.sourcerange=10.0.0.0/8", "--entrypoints.websecure.http.middlewares=m@docker")
 	files["app/compose.yaml"] = fmt.Sprintf(onEdge, ruleLabel,
 		`, dev: {image: traefik, profiles: [dev], ports: ["80:80"], command: [--providers.docker, "--entrypoints.web.address=:80"]}`)
 	inProfile := strings.Replace(files["edge/compose.yaml"], "image: traefik,", "image: traefik, profiles: [live],", 1)
+	selected := with(files, "app/compose.yaml", strings.Replace(files["app/compose.yaml"], "profiles: [dev], ", "", 1))
 
-	for _, files := range []map[string]string{files, with(files, "edge/compose.yaml", inProfile)} {
+	for _, files := range []map[string]string{
+		files, with(files, "edge/compose.yaml", inProfile), selected, with(selected, "edge/compose.yaml", inProfile),
+	} {
 		if f := mustReadShared(t, files).Objects[siteOfA]; f["spec.routes.all--paths.allow"] != api.List("10.0.0.0/8") {
 			t.Errorf("the site is %v, want the shared proxy's allow list", f)
 		}
+	}
+
+	wantNote(t, mustReadShared(t, selected), "the settings of service dev don't count")
+	if notes := fmt.Sprint(mustReadShared(t, with(selected, "app/.env", proxyVariable+"=.,../edge")).Notes); strings.Contains(notes, "dev") {
+		t.Errorf("the notes are %s, want none about a proxy that the variable names", notes)
 	}
 
 	hiding := strings.Replace(inProfile, "command: [", "command: [--providers.docker.exposedByDefault=false, ", 1)
@@ -138,5 +146,54 @@ func TestARuleOnTheBridgeKeepsItsSite(t *testing.T) {
 	p := withDefaultRule(t, "", "", "web: {image: a, expose: [80], network_mode: bridge, labels: {"+ruleLabel+"}}")
 	if servedTo(p, "a.test", "/") == "" {
 		t.Errorf("there is no site: %v", p.Omitted)
+	}
+}
+
+func TestTheDefaultRuleIgnoresAServiceThatTheProxyCannotReach(t *testing.T) {
+	p := mustReadShared(t, map[string]string{"app/.env": "", "app/compose.yaml": `{networks: {backend: {}}, services: {
+  db: {image: a, expose: [5432], networks: [backend]},
+  proxy: {image: traefik, ports: ["80:80"], command: ['--providers.docker.defaultRule=Host("a.test")']}}}`})
+	if lost, notes := p.Unserved("db"), fmt.Sprint(p.Notes); len(lost) > 0 || strings.Contains(notes, "traefik.enable") {
+		t.Errorf("db loses %q, and the notes are %s; want no word of a route", lost, notes)
+	}
+}
+
+func TestARouteThatMeetsAConstraintByALabelOfComposeYieldsToAWrittenSite(t *testing.T) {
+	p := withDefaultRule(t, "", "'--providers.docker.constraints=Label(`com.docker.compose.project`,`app`)'",
+		"web: {image: a, expose: [80], labels: {"+ruleLabel+"}}")
+	written := byKind{{Kind: "Site", Namespace: "app", Name: "own"}: {"spec.hosts": api.List("a.test")}}
+	if _, err := p.Track(t.Context(), written, false); err != nil {
+		t.Fatal(err)
+	}
+	leavesOut(t, p, "site/app/own exists already")
+}
+
+func TestTheAliasesOfAReplacedProxyAreLeftOut(t *testing.T) {
+	const aliased = "image: traefik, networks: {default: {aliases: [one.test]}},"
+	files := behindTraefik("", "", "")
+	shared := mustReadShared(t, with(files, "edge/compose.yaml", strings.Replace(files["edge/compose.yaml"], "image: traefik,", aliased, 1)))
+	leavesOut(t, shared, "services.edge/proxy.networks.default.aliases: the proxy's names are gone (one.test)")
+
+	checkBehindProxy(t, ruleLabel, aliased+` ports: ["80:80"], command: [--providers.redis]`, "", "services.proxy.networks.default.aliases")
+}
+
+func TestANameInTwoFilesOfTraefikIsReportedWithBoth(t *testing.T) {
+	const proxy = `image: traefik, ports: ["80:80"], command: [--providers.docker, --providers.file.directory=/d],
+  configs: [{source: c, target: /d/a.yml}, {source: c, target: /d/b.yml}]`
+	checkBehindProxy(t, ruleLabel, proxy, "http: {routers: {r: {service: s}}}", "both /d/a.yml and /d/b.yml define http.routers.r; rename")
+}
+
+func TestASkippedSettingOfCaddyIsNamedInFull(t *testing.T) {
+	leavesOut(t, mustReadShared(t, behindCaddy(caddyRoute+"caddy.tls.dns: cloudflare", "")), "without the setting tls.dns,")
+}
+
+func TestAHeaderWithCredentialsInASiteIsReported(t *testing.T) {
+	for header, want := range map[string]bool{
+		"Authorization=a": true, "X-Api-Key=a": true, "X-Auth-Token=a": true, "Cookie=a": true, "Authorization=": false, "X-Scheme=a": false,
+	} {
+		p := mustReadShared(t, behindTraefik("traefik.http.routers.a.middlewares: m", middlewares+"m.headers.customrequestheaders."+header, ""))
+		if got := strings.Contains(fmt.Sprint(p.Notes), "contains the value of the header"); got != want {
+			t.Errorf("%s: the notes are %q, want one about the header: %t", header, p.Notes, want)
+		}
 	}
 }

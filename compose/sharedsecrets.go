@@ -6,7 +6,12 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/kinds/site"
 )
+
+// credentialHeader matches the names of headers with credentials that [confidential] does not know.
+var credentialHeader = lazy.Regexp(`(?i)(^|-)(auth|authorization|cookie)$`)
 
 // refuseMissingSecrets refuses a project whose routes need a secret that a shared project lacks. It must not run on trial, where a
 // refusal only leaves the route out, and so deletes its site.
@@ -65,6 +70,20 @@ func noteSharedSecrets(p *conversion) {
 			for name, value := range secrets {
 				for _, key := range p.sitesWith(value) {
 					p.note("%s contains the value of %s of project %s, which the history keeps in clear text", key, name, other.source.Name)
+				}
+			}
+		}
+	}
+}
+
+// noteSecretHeaders reports the headers whose names suggest a secret, and that a site adds to requests.
+func noteSecretHeaders(p *conversion) {
+	for key := range p.labelled {
+		f := p.Objects[key]
+		for _, r := range site.Routes(f) {
+			for name, value := range f.Map(r.At + ".headers.request") {
+				if value != "" && (credentialHeader().MatchString(name) || confidential(strings.ReplaceAll(name, "-", "_"))) {
+					p.note("%s contains the value of the header %s, which the history keeps in clear text", key, name)
 				}
 			}
 		}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,9 @@ func (t *Traefik) Name() string { return t.container.Service.Name }
 
 // IsAssumed reports whether the project says nothing about the settings.
 func (t *Traefik) IsAssumed() bool { return len(t.static) == 0 && t.unreadable == nil }
+
+// Reaches reports whether the proxy can connect to a container.
+func (t *Traefik) Reaches(to Container) bool { return t.container.Reaches(to) }
 
 // Ignores returns why the proxy reads none of a container's labels, or "".
 func (t *Traefik) Ignores(labels map[string]string) string {
@@ -109,13 +113,16 @@ func (t *Traefik) Access(router Settings, to Container) Access {
 	}
 	a.Restricted = a.Closed != ""
 
-	if !t.container.Reaches(to) {
+	if !t.Reaches(to) {
 		a.Closed = fmt.Sprintf("service %s shares no network with it", t.Name())
 	}
 	return a
 }
 
 func unreadable(service string, cause error) string {
+	if twice, ok := errors.AsType[duplicateError](cause); ok {
+		return fmt.Sprintf("the settings of service %s may restrict it, and %v; rename or remove one", service, twice)
+	}
 	return fmt.Sprintf("the settings of service %s may restrict it, and can't be read (%v); mount them from the project, or write a Site",
 		service, cause)
 }

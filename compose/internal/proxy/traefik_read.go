@@ -117,21 +117,31 @@ func (c Container) dynamicSettings(static Settings) (all Settings, err error) {
 	}
 
 	all = Settings{}
+	definedIn := map[string]string{}
 	for _, name := range names {
 		labels, err := c.dynamicFile(name)
 		if err != nil {
 			return nil, err
 		}
-		for _, section := range []string{"traefik.http.middlewares", "traefik.http.routers"} {
-			for _, object := range labels.Names(section) {
-				if all.Enabled(section + "." + object) {
-					return nil, fmt.Errorf("two files define %s", object)
+		for _, section := range []string{"http.middlewares", "http.routers"} {
+			for _, object := range labels.Names("traefik." + section) {
+				key := section + "." + object
+				if all.Enabled("traefik." + key) {
+					return nil, duplicateError{strings.TrimSuffix(key, "@file"), definedIn[key], name}
 				}
+				definedIn[key] = name
 			}
 		}
 		maps.Copy(all, labels)
 	}
 	return all, nil
+}
+
+// duplicateError says that two files of the file provider define a router or a middleware.
+type duplicateError struct{ object, first, second string }
+
+func (e duplicateError) Error() string {
+	return fmt.Sprintf("both %s and %s define %s", e.first, e.second, e.object)
 }
 
 // dynamicFile returns a file of Traefik's file provider as labels.
