@@ -56,6 +56,7 @@ type Service struct {
 
 	proxied        proxied
 	sharedNetworks []string
+	ownNetworks    []string
 }
 
 func (p *conversion) describeServices() {
@@ -68,7 +69,7 @@ func (p *conversion) describeServices() {
 		p.Services[name] = Service{
 			Workload: p.workload(s), Container: container, Built: s.Build != nil || slices.Contains(p.unbuilt, s.Image),
 			DependsOn: slices.Sorted(maps.Keys(s.DependsOn)), Environment: s.Environment,
-			proxied: p.proxiedOf(name), sharedNetworks: sharedNetworks(p.source, s),
+			proxied: p.proxiedOf(name), sharedNetworks: sharedNetworks(p.source, s), ownNetworks: ownNetworks(p.source, s),
 		}
 	}
 }

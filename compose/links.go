@@ -4,32 +4,21 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/consts"
-	"github.com/compose-spec/compose-go/v2/loader"
-	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
-	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/spec/envfile"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
 	servicekind "starling.dev/starling/kinds/service"
 )
 
-const (
-	// copyMark is the extension that says whether a project runs under another name than its own. No file can set it.
-	copyMark = "starling-copy"
-	// inventoryNetworks lists the shared networks of a project that is no copy. Others link to it only through these.
-	inventoryNetworks = "spec.values.networks"
-)
+// inventoryNetworks lists the shared networks of a project that is no copy. Others link to it only through these.
+const inventoryNetworks = "spec.values.networks"
 
 // sharedNetworks returns Docker's names for those networks of a service that are meant for other projects, too: the external ones,
 // and those with a name of their own. PROJECT_default is never among them, and a copy has none.
@@ -47,66 +36,17 @@ func sharedNetworks(project *types.Project, s types.ServiceConfig) (names []stri
 	return names
 }
 
-// markCopy marks a project with shared networks that runs under another name than its own. Staging must not find production's names.
-func (s *service) markCopy() {
-	if s.lines == nil { // a trial has not read the files
-		return
+// ownNetworks returns Docker's names for those networks of a service that are named after its project. Others may join them.
+func ownNetworks(project *types.Project, s types.ServiceConfig) (names []string) {
+	if project.Extensions[copyMark] == true {
+		return nil
 	}
-	if len(sharedNetworks(s.source, s.source.AllServices()[s.in.Name])) > 0 && !slices.Contains(s.ownNames(), s.source.Name) {
-		if s.source.Extensions == nil {
-			s.source.Extensions = types.Extensions{}
+	for key := range s.Networks {
+		if name := project.Networks[key].Name; name == project.Name+"_"+key {
+			names = append(names, strings.ToLower(name))
 		}
-		s.source.Extensions[copyMark] = true
-	}
-	if s.source.Extensions[copyMark] == true {
-		s.Project.note("%s is not the name that the files give the project, so it counts as a copy, and shares no names with other "+
-			"projects; write SERVICE.PROJECT, or set `name: %[1]s` in the file", s.source.Name)
-	}
-}
-
-// ownNames returns the names that a project may have by its files alone: from .env, from `name`, or from its directory.
-func (p *conversion) ownNames() (names []string) {
-	env := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Lacks: map[string][]string{}}
-	env.Outer = p.source.Environment.Resolve
-	for _, path := range defaultEnvFile(p.computer, p.dir) {
-		if err := env.Read(path, path); err == nil && env.Values[consts.ComposeProjectName] != "" {
-			return []string{env.Values[consts.ComposeProjectName]}
-		}
-	}
-
-	for _, place := range p.lines[".name"] {
-		if name := p.nameIn(place[:strings.LastIndexByte(place, ':')]); name != "" {
-			names = append(names, name)
-		}
-	}
-	switch {
-	case len(names) == 0 && p.computer.IsPasted(): // it has no directory
-		return []string{p.source.Name}
-	case len(names) == 0 || p.lines[".include"] != nil: // the name in an included file does not count
-		return append(names, loader.NormalizeProjectName(filepath.Base(p.dir)))
 	}
 	return names
-}
-
-// nameIn returns the project's name in a file, or "". The loader has reported the faults of the file.
-func (p *conversion) nameIn(path string) string {
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(p.dir, path)
-	}
-	file, err := p.computer.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer file.Close()
-
-	var top struct{ Name string }
-	if yaml.NewDecoder(io.LimitReader(file, maxFile)).Decode(&top) != nil {
-		return ""
-	}
-	variables := p.source.Environment.Clone()
-	delete(variables, consts.ComposeProjectName) // it holds the name in question
-	name, _ := template.SubstituteWithOptions(top.Name, variables.Resolve, template.WithoutLogging)
-	return loader.NormalizeProjectName(name)
 }
 
 // link is a namespace on a network.
@@ -118,7 +58,9 @@ func (l link) String() string { return l.namespace + "/" + l.network }
 type neighbourhood struct {
 	// names lists the names without a dot that each namespace offers on each network.
 	names map[link][]string
-	// own lists all such names of each namespace that has services.
+	// dotted describes the other names there, as in "db.example of shop".
+	dotted map[link][]string
+	// own lists the names without a dot of each namespace that has services.
 	own map[string][]string
 	// links lists the links of each namespace.
 	links map[string][]link
@@ -126,21 +68,28 @@ type neighbourhood struct {
 
 // add adds a Service.
 func (n neighbourhood) add(key api.Key, f api.Fields) {
-	names := append(f.Strings(servicekind.FieldNames), key.Name)
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, ".") })
+	names, dotted := []string{key.Name}, []string{}
+	for _, name := range f.Strings(servicekind.FieldNames) {
+		if strings.Contains(name, ".") {
+			dotted = append(dotted, name+" of "+key.Namespace)
+		} else {
+			names = append(names, name)
+		}
+	}
 	n.own[key.Namespace] = append(n.own[key.Namespace], names...)
 
 	if f.Has("spec.select." + serviceLabel) {
 		for _, network := range f.Strings(servicekind.FieldDomains) {
 			at := link{key.Namespace, network}
 			n.names[at] = unique(append(n.names[at], names...))
+			n.dotted[at] = append(n.dotted[at], dotted...)
 		}
 	}
 }
 
 // findNeighbours reads the Services of all namespaces. The project has the names in its files, and its deployed links.
 func (p *Project) findNeighbours(ctx context.Context, c Cluster) (neighbourhood, error) {
-	n := neighbourhood{names: map[link][]string{}, own: map[string][]string{}, links: map[string][]link{}}
+	n := neighbourhood{names: map[link][]string{}, dotted: map[link][]string{}, own: map[string][]string{}, links: map[string][]link{}}
 	services, err := visible(ctx, c, "Service")
 	for key, f := range services {
 		if key.Namespace != p.Namespace {
@@ -189,17 +138,20 @@ func (n neighbourhood) ambiguous() (warnings []string) {
 	return unique(warnings)
 }
 
-// linkProjects links the project with the others on its shared networks, so that each finds the other's names there. One link works in
-// both directions, so only the project that comes later gets one. It stays until the caller sees that the other project is gone.
+// linkProjects links the project with the others on its networks, so that they share their names there. One link works in both
+// directions, so only the project that comes later gets one. It stays until the caller sees that the other project is gone.
 func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
-	var networks []string
+	var shared, networks []string
 	for _, s := range p.Services {
-		networks = append(networks, s.sharedNetworks...)
+		shared, networks = append(shared, s.sharedNetworks...), append(networks, s.ownNetworks...)
 	}
+	networks = append(networks, shared...)
 	if len(networks) == 0 {
 		return nil
 	}
-	p.Objects[config.Key(p.Namespace, inventory)][inventoryNetworks] = api.Str(strings.Join(unique(networks), " "))
+	if len(shared) > 0 {
+		p.Objects[config.Key(p.Namespace, inventory)][inventoryNetworks] = api.Str(strings.Join(unique(shared), " "))
+	}
 
 	n, err := p.findNeighbours(ctx, c)
 	if err != nil {
@@ -209,7 +161,9 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 		return l.namespace == p.Namespace || !slices.Contains(networks, l.network)
 	})
 	if len(others) == 0 {
-		p.note("networks: no project that you may read shares one with this project; services of others have the names SERVICE.PROJECT")
+		if len(shared) > 0 {
+			p.note("networks: no project that you may read shares one with this project; services of others have the names SERVICE.PROJECT")
+		}
 		return nil
 	}
 	if behind, err := machineWithout(ctx, c, features.Guest); err != nil || behind != "" {
@@ -219,18 +173,22 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 	}
 
 	slices.SortFunc(others, func(a, b link) int { return cmp.Compare(a.String(), b.String()) })
-	links, err := p.chooseLinks(ctx, c, n, slices.Compact(others))
+	others = slices.Compact(others)
+	links, err := p.chooseLinks(ctx, c, n, others)
 	if err != nil {
 		return err
 	}
+	p.noteNewLinks(n, links)
 	p.setLinks(n, links)
+	p.omitDottedNames(n, others)
 	return nil
 }
 
-// chooseLinks returns the links that the project keeps or gets, and notes the new and the impossible ones.
+// chooseLinks returns the links that the project keeps or gets, and notes the impossible ones.
 func (p *Project) chooseLinks(ctx context.Context, c Cluster, n neighbourhood, others []link) (links []link, err error) {
+	refused := map[string][]string{} // by reason
 	for _, other := range others {
-		allowed, err := mayChange(ctx, c, other.namespace)
+		allowed, err := mayChange(ctx, c, "", other.namespace)
 		if err != nil {
 			return nil, err
 		}
@@ -240,24 +198,95 @@ func (p *Project) chooseLinks(ctx context.Context, c Cluster, n neighbourhood, o
 			}
 			continue
 		}
-		if !allowed {
-			p.note("%s shares a network with the project, but you may not change it, so its names have the form SERVICE.%[1]s", other.namespace)
-			continue
-		}
 
-		switch open, err := acceptsLinks(ctx, c, other); {
+		reason := "you may change only this project"
+		if allowed {
+			reason, err = p.whyNoLink(ctx, c, other)
+		}
+		switch {
 		case err != nil:
 			return nil, err
-		case open:
+		case reason == "":
 			links = append(links, other)
-			p.note("%s is on the network %s, too. There the project now finds its %s, before any such name of the LAN, and it finds %s",
-				other.namespace, other.network, strings.Join(n.names[other], ", "), strings.Join(n.names[link{p.Namespace, other.network}], ", "))
 		default:
-			p.note("%s is on the network %s, too, but it is a copy or was applied by an older version, so its names have the form "+
-				"SERVICE.%[1]s; unless it is a copy, apply it again", other.namespace, other.network)
+			refused[reason] = append(refused[reason], other.String())
 		}
 	}
+
+	for _, reason := range slices.Sorted(maps.Keys(refused)) {
+		p.note("networks: the project shares no names with %s (PROJECT/NETWORK), so write SERVICE.PROJECT; %s",
+			strings.Join(refused[reason], ", "), reason)
+	}
 	return links, nil
+}
+
+// whyNoLink returns why the apply adds no link to a project that its author may change, with the remedy, or "".
+func (p *Project) whyNoLink(ctx context.Context, c Cluster, other link) (string, error) {
+	if open, err := acceptsLinks(ctx, c, other); err != nil || !open {
+		return "a copy never does, and a project of an older version does after its next apply", err
+	}
+	if same, err := haveSameWriters(ctx, c, p.Namespace, other.namespace); err != nil || !same {
+		return "some user may change only one of the two; if you trust them, add PROJECT/NETWORK to spec.local.links of one of " +
+			"this project's services with `peer edit`, and apply again", err
+	}
+	return "", nil
+}
+
+// haveSameWriters reports whether each user may change either both of two namespaces or none. A link lets the writers of one choose
+// names in the other.
+func haveSameWriters(ctx context.Context, c Cluster, a, b string) (bool, error) {
+	directory, ok := c.(interface {
+		Users(context.Context, *apiv1.UsersRequest) (*apiv1.UsersResponse, error)
+	})
+	if !ok {
+		return true, nil
+	}
+	all, err := directory.Users(ctx, &apiv1.UsersRequest{})
+	if err != nil {
+		return false, err
+	}
+
+	isLocal := func(role *apiv1.UserRole) bool { return role.GetNamespace() == a || role.GetNamespace() == b }
+	for _, user := range all.GetUsers() {
+		if !slices.ContainsFunc(user.GetRoles(), isLocal) {
+			continue
+		}
+		inA, errA := mayChange(ctx, c, user.GetName(), a)
+		inB, errB := mayChange(ctx, c, user.GetName(), b)
+		if err := cmp.Or(errA, errB); err != nil || inA != inB {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// noteNewLinks lists the names that the project gains and offers by those of some links that it lacks so far.
+func (p *Project) noteNewLinks(n neighbourhood, links []link) {
+	var theirs, own []string
+	for _, l := range links {
+		if !n.isLinked(p.Namespace, l) {
+			theirs = append(theirs, fmt.Sprintf("%s (%s)", l.namespace, strings.Join(n.names[l], ", ")))
+			own = append(own, n.names[link{p.Namespace, l.network}]...)
+		}
+	}
+	if len(theirs) > 0 {
+		p.note("networks: the project now shares its names (%s) with %s; these names win over those of the LAN, and Allows still apply",
+			strings.Join(unique(own), ", "), strings.Join(unique(theirs), " and "))
+	}
+}
+
+// omitDottedNames reports the names that the project and the linked ones among some others don't share.
+func (p *Project) omitDottedNames(n neighbourhood, others []link) {
+	var names []string
+	for _, other := range others {
+		if n.isLinked(p.Namespace, other) {
+			names = slices.Concat(names, n.dotted[other], n.dotted[link{p.Namespace, other.network}])
+		}
+	}
+	if len(names) > 0 {
+		p.Omitted = append(p.Omitted, fmt.Sprintf("networks: a name with a dot resolves only in its own project: %s; "+
+			"in the others, write SERVICE.PROJECT", strings.Join(unique(names), ", ")))
+	}
 }
 
 // acceptsLinks reports whether another project is known to be no copy, or the network is named after it.
@@ -301,7 +330,7 @@ func machineWithout(ctx context.Context, c Cluster, level int) (string, error) {
 	return "", err
 }
 
-// mayChange reports whether the caller may change the objects of a namespace.
-func mayChange(ctx context.Context, c Cluster, namespace string) (bool, error) {
-	return can(ctx, c, &apiv1.CanRequest{Right: "change", ObjectKind: "Service", ObjectNamespace: namespace})
+// mayChange reports whether a user, or with "" the caller, may change the objects of a namespace.
+func mayChange(ctx context.Context, c Cluster, user, namespace string) (bool, error) {
+	return can(ctx, c, &apiv1.CanRequest{User: user, Right: "change", ObjectKind: "Service", ObjectNamespace: namespace})
 }

@@ -20,6 +20,8 @@ type homelab struct {
 	objects map[api.Key]api.Fields
 	// foreign lists the namespaces that the person may not change.
 	foreign []string
+	// tenants holds the namespaces that each other user may change.
+	tenants map[string][]string
 }
 
 func (h homelab) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
@@ -33,7 +35,22 @@ func (h homelab) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse
 }
 
 func (h homelab) Can(_ context.Context, r *apiv1.CanRequest) (*apiv1.CanResponse, error) {
+	if r.GetUser() != "" {
+		return &apiv1.CanResponse{Allowed: slices.Contains(h.tenants[r.GetUser()], r.GetObjectNamespace())}, nil
+	}
 	return &apiv1.CanResponse{Allowed: !slices.Contains(h.foreign, r.GetObjectNamespace())}, nil
+}
+
+func (h homelab) Users(context.Context, *apiv1.UsersRequest) (*apiv1.UsersResponse, error) {
+	all := &apiv1.UsersResponse{}
+	for name, namespaces := range h.tenants {
+		user := &apiv1.UserInfo{Name: name}
+		for _, namespace := range namespaces {
+			user.Roles = append(user.Roles, &apiv1.UserRole{Namespace: namespace})
+		}
+		all.Users = append(all.Users, user)
+	}
+	return all, nil
 }
 
 // apply applies a project whose service is on a network, and checks its links.
@@ -99,14 +116,38 @@ func TestTheLaterProjectOnANetworkLinksTheEarlierOnes(t *testing.T) {
 	h.apply(t, "blog", externalNetwork, "wiki")
 	h.apply(t, "guest", "{external: true, name: wiki_net}", "wiki/wiki_net")
 	h.apply(t, "early", "{external: true, name: late_net}", "")
-	h.apply(t, "late", "{}", "")
+	h.apply(t, "late", "{}", "early/late_net")
+	h.apply(t, "late", "{}", "early/late_net")
+}
+
+func TestAnApplyLinksOnlyProjectsWithTheSameWriters(t *testing.T) {
+	h := homelab{objects: map[api.Key]api.Fields{}, tenants: map[string][]string{"ada": {"blog", "shop"}}}
+	h.apply(t, "blog", externalNetwork, "")
+	wantNote(t, h.apply(t, "db", externalNetwork, ""), "some user may change only one")
+	h.apply(t, "shop", externalNetwork, "blog")
+
+	h.objects[api.Key{Kind: "Service", Namespace: "db", Name: "main"}][servicekind.FieldLinks] = api.List("blog/shared")
+	h.apply(t, "db", externalNetwork, "blog")
+
+	h.apply(t, "shop", "{external: true, name: bank_net}", "")
+	h.apply(t, "bank", "{}", "")
+}
+
+func TestAnApplyListsTheNamesThatItSharesAndThoseThatItDoesNot(t *testing.T) {
+	h := homelab{objects: map[api.Key]api.Fields{}}
+	h.applyFile(t, "", "{networks: {net: "+externalNetwork+"}, services: {db: {image: a, networks: {net: {aliases: [db.test]}}}}}")
+	h.apply(t, "wiki", externalNetwork, "shop")
+
+	p := h.apply(t, "blog", externalNetwork, "shop wiki")
+	wantNote(t, p, "shares its names (main) with shop (db) and wiki (main);")
+	leavesOut(t, p, "only in its own project: db.test of shop;")
 }
 
 func TestAnApplyLinksOnlyProjectsThatItsAuthorMayChange(t *testing.T) {
 	admin := homelab{objects: map[api.Key]api.Fields{}}
 	tenant := homelab{objects: admin.objects, foreign: []string{"db"}}
 	admin.apply(t, "db", externalNetwork, "")
-	if p := tenant.apply(t, "wiki", externalNetwork, ""); !strings.Contains(strings.Join(p.Notes, "\n"), "SERVICE.db") {
+	if p := tenant.apply(t, "wiki", externalNetwork, ""); !strings.Contains(strings.Join(p.Notes, "\n"), "no names with db/shared") {
 		t.Errorf("the notes are %q, want one with the name that works", p.Notes)
 	}
 
@@ -127,8 +168,8 @@ func TestAProjectAppliesWithoutLinksBesideAnOlderPeer(t *testing.T) {
 
 func TestALinkIsForOneNetwork(t *testing.T) {
 	h := homelab{objects: map[api.Key]api.Fields{}}
-	p := h.applyFile(t, "", `{name: tenant, networks: {proxy: {external: true}, shop_default: {external: true}},
-  services: {smtp: {image: a, networks: [proxy]}, nas: {image: a, networks: [shop_default]}}}`)
+	p := h.applyFile(t, "", `{name: tenant, networks: {proxy: {external: true}, other: {external: true}},
+  services: {smtp: {image: a, networks: [proxy]}, nas: {image: a, networks: [other]}}}`)
 	wantNote(t, p, "SERVICE.PROJECT")
 
 	for _, settings := range []string{"{}", "{external: true, name: shop_default}"} {
@@ -138,7 +179,7 @@ func TestALinkIsForOneNetwork(t *testing.T) {
 		if web, worker := linksOf(p, "web"), linksOf(p, "worker"); web != "tenant/proxy" || worker != "" {
 			t.Errorf("web has the links %q and worker %q, want only tenant/proxy for web", web, worker)
 		}
-		wantNote(t, p, "finds its smtp, before any such name of the LAN, and it finds web")
+		wantNote(t, p, "shares its names (web) with tenant (smtp)")
 	}
 }
 
