@@ -6,5 +6,5 @@
 // kernel, a closed port stays closed, and a listener on 127.0.0.1 stays private.
 //
 // The peer calls [Steer] for each pod. [Serve] runs in the keeper of its containers' logs, which outlives the peer.
-// [Forward] copies data in the same way for a single port.
+// [Forward] and [OpenUDP] copy data in the same way for a single port.
 package relay

@@ -96,8 +96,10 @@ type pod struct {
 	namespace int
 	server    string
 	inside    *sync.Mutex
-	// target is where [Forward] leads all clients, from the namespace of the process. It is zero for [Serve].
+	// target is where all clients are led. It is zero for [Serve].
 	target netip.AddrPort
+	// targetInside is true if the target is reached from the namespace, and false if from that of the process.
+	targetInside bool
 }
 
 // listen repeats a function until it succeeds, since a process may lose its lock before its sockets.
@@ -141,6 +143,9 @@ func renew(fd int) error {
 func (p pod) reach(ctx context.Context, network string, asked netip.AddrPort) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
+	if p.targetInside {
+		return p.dial(ctx, network, p.target.String())
+	}
 	if p.target.IsValid() {
 		return new(net.Dialer).DialContext(ctx, network, p.target.String())
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"io"
 	"maps"
 	"net"
 	"net/netip"
@@ -30,28 +31,55 @@ type flow struct {
 	used     time.Time
 }
 
+// OpenUDP listens at an address of the network namespace that is open at fd, and relays datagrams to a target in the same
+// namespace until the port is closed. Unlike [Forward], it fails if the address is taken.
+func OpenUDP(fd int, at, target netip.AddrPort) (io.Closer, error) {
+	p := pod{namespace: fd, inside: new(sync.Mutex), target: target, targetInside: true}
+	var l *net.UDPConn
+	if err := p.within(func() (err error) { l, err = listenUDP(at); return err }); err != nil {
+		return nil, err
+	}
+
+	go p.relayUDP(context.Background(), l)
+	return l, nil
+}
+
 func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
+	var l *net.UDPConn
+	if p.listen(ctx, func() (err error) { l, err = listenUDP(at); return err }) {
+		context.AfterFunc(ctx, func() { l.Close() })
+		p.relayUDP(ctx, l)
+	}
+	return nil
+}
+
+// listenUDP opens a socket that tells to which address each datagram was sent.
+func listenUDP(at netip.AddrPort) (*net.UDPConn, error) {
 	config := net.ListenConfig{Control: option(unix.SOL_IPV6, unix.IPV6_RECVORIGDSTADDR, 1)}
 	if at.Addr().Is4() {
 		config.Control = option(unix.SOL_IP, unix.IP_RECVORIGDSTADDR, 1)
 	}
-	var l net.PacketConn
-	if !p.listen(ctx, func() (err error) { l, err = config.ListenPacket(ctx, "udp", at.String()); return err }) {
-		return nil
+	l, err := config.ListenPacket(context.Background(), "udp", at.String())
+	if err != nil {
+		return nil, err
 	}
-	context.AfterFunc(ctx, func() { l.Close() })
-	awaitDatagram(l.(*net.UDPConn)) // most pods never get one, and need no buffer
+	return l.(*net.UDPConn), nil
+}
+
+// relayUDP relays the datagrams of a socket until it is closed.
+func (p pod) relayUDP(ctx context.Context, l *net.UDPConn) {
+	awaitDatagram(l) // most pods never get one, and need no buffer
 
 	flows, data, control := map[ends]*flow{}, make([]byte, 1<<16), make([]byte, 64)
 	var group sync.WaitGroup
 	defer group.Wait()
 	for {
-		n, m, _, client, err := l.(*net.UDPConn).ReadMsgUDPAddrPort(data, control)
+		n, m, _, client, err := l.ReadMsgUDPAddrPort(data, control)
 		if errors.Is(err, net.ErrClosed) {
 			for _, f := range flows {
 				f.Close()
 			}
-			return nil
+			return
 		} else if err != nil {
 			continue
 		}
@@ -71,7 +99,7 @@ func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
 		}
 		flows[e] = &flow{Conn: program}
 		flows[e].send(e, data[:n])
-		group.Go(func() { p.answer(e, program) })
+		group.Go(func() { p.answer(l, e, program) })
 	}
 }
 
@@ -98,31 +126,49 @@ func (f *flow) send(e ends, data []byte) bool {
 	return err == nil
 }
 
-// answer passes the program's datagrams to the client. It uses a raw socket, since a socket for UDP would take the port
-// from the pod's programs.
-func (p pod) answer(e ends, program net.Conn) {
+// answer passes the program's datagrams to the client, from the address that the client has sent to.
+func (p pod) answer(l *net.UDPConn, e ends, program net.Conn) {
 	defer program.Close()
-	dialer := net.Dialer{LocalAddr: &net.IPAddr{IP: e.asked.Addr().AsSlice()}}
-	if e.asked.Addr().Is6() {
-		dialer.Control = option(unix.SOL_IPV6, unix.IPV6_CHECKSUM, 6) // its offset; IPv4 needs none
-	}
-	var client net.Conn
-	if p.within(func() (err error) { client, err = dialer.Dial("ip:17", e.client.Addr().String()); return err }) != nil {
-		return
-	}
-	defer client.Close()
-	_ = client.(*net.IPConn).SetReadBuffer(0) // nothing reads the copies that it gets
 	packet := make([]byte, 1<<16)
-	binary.BigEndian.PutUint16(packet, e.asked.Port())
-	binary.BigEndian.PutUint16(packet[2:], e.client.Port())
+	send := func(n int) { _, _ = l.WriteToUDPAddrPort(packet[udpHeader:][:n], e.client) } // UDP may lose it
+
+	if e.asked != l.LocalAddr().(*net.UDPAddr).AddrPort() {
+		client, err := p.dialRaw(e)
+		if err != nil {
+			return
+		}
+		defer client.Close()
+
+		binary.BigEndian.PutUint16(packet, e.asked.Port())
+		binary.BigEndian.PutUint16(packet[2:], e.client.Port())
+		send = func(n int) {
+			binary.BigEndian.PutUint16(packet[4:], uint16(udpHeader+n))
+			_, _ = client.Write(packet[:udpHeader+n])
+		}
+	}
+
 	for program.SetReadDeadline(time.Now().Add(idleTime)) == nil {
 		n, err := program.Read(packet[udpHeader:])
 		if err != nil {
 			return
 		}
-		binary.BigEndian.PutUint16(packet[4:], uint16(udpHeader+n))
-		_, _ = client.Write(packet[:udpHeader+n]) // UDP may lose it
+		send(n)
 	}
+}
+
+// dialRaw opens a raw socket to the client of a flow. A socket for UDP would take the port from the pod's programs.
+// The kernel offers each datagram to all raw sockets, so they are only for addresses other than the listener's.
+func (p pod) dialRaw(e ends) (client net.Conn, err error) {
+	dialer := net.Dialer{LocalAddr: &net.IPAddr{IP: e.asked.Addr().AsSlice()}}
+	if e.asked.Addr().Is6() {
+		dialer.Control = option(unix.SOL_IPV6, unix.IPV6_CHECKSUM, 6) // its offset; IPv4 needs none
+	}
+	err = p.within(func() (err error) { client, err = dialer.Dial("ip:17", e.client.Addr().String()); return err })
+	if err != nil {
+		return nil, err
+	}
+	_ = client.(*net.IPConn).SetReadBuffer(0) // nothing reads the copies that it gets
+	return client, nil
 }
 
 func option(level, name, value int) func(_, _ string, c syscall.RawConn) error {

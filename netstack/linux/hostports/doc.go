@@ -15,7 +15,7 @@
 //	chain input                  refuses other ports of load balancers' addresses
 //
 // Host ports don't apply to addresses of the cluster (the machine's own and those of services). At the
-// loopback addresses this process itself serves them, over TCP.
+// loopback addresses this process itself serves them.
 //
 // The table is written as a whole, in one transaction, and only if it differs from the kernel's.
 // UDP flows that began before then follow the change.

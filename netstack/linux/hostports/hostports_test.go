@@ -257,3 +257,38 @@ func TestRangeOfThousands(t *testing.T) {
 		t.Errorf("%q, %v", name, err)
 	}
 }
+
+// TestUDPAtLocalhost shows that a host port answers over UDP at the loopback addresses, and takes no port from a program there.
+func TestUDPAtLocalhost(t *testing.T) {
+	w, table := world(t, 2)
+	w.ServeUDP(0, 8053)
+	w.ServeUDP(1, 8053)
+	listen := func(at string) (conn net.PacketConn) {
+		t.Helper()
+		linuxtest.Check(t, w.In(w.Machine, func() (err error) { conn, err = net.ListenPacket("udp", at); return err }))
+		t.Cleanup(func() { conn.Close() })
+		return conn
+	}
+	leadTo := func(pod int, addresses ...string) {
+		t.Helper()
+		linuxtest.Check(t, table.Set(netstack.Entrances{Ports: []netstack.HostPort{port(w, pod, 53, 8053)}}))
+		for _, at := range addresses {
+			conn, err := w.Dial(w.Machine, "udp", netip.MustParseAddrPort(at))
+			linuxtest.Check(t, err)
+			defer conn.Close()
+			if got, err := linuxtest.Say(conn); got != w.Pods[pod].Name {
+				t.Errorf("at %s: %q answers, %v; want %s", at, got, err, w.Pods[pod].Name)
+			}
+		}
+	}
+
+	earlier := listen("127.0.0.1:53")
+	leadTo(0, "[::1]:53")
+	earlier.Close()
+	leadTo(0, "127.0.0.1:53", "[::1]:53")
+	listen("127.0.0.53:53") // as systemd-resolved does
+	leadTo(1, "127.0.0.1:53", "[::1]:53")
+
+	linuxtest.Check(t, table.Set(netstack.Entrances{}))
+	listen("127.0.0.1:53")
+}

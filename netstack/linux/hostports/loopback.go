@@ -2,6 +2,7 @@ package hostports
 
 import (
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -10,29 +11,35 @@ import (
 	"starling.dev/starling/internal/base/splice"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/relay"
 )
 
-// loopback makes TCP host ports answer at 127.0.0.1 and ::1. The kernel does not forward packets
+// loopback makes host ports answer at 127.0.0.1 and ::1. The kernel does not forward packets
 // from these addresses, so this process copies the data.
 type loopback struct {
 	fd   int // the machine's namespace
 	mu   sync.Mutex
-	open map[relay]net.Listener
+	open map[localPort]io.Closer
 }
 
-// relay is a port of the machine at one of the two addresses, and the port of a pod behind it.
-type relay struct{ at, to netip.AddrPort }
+// localPort is a port of the machine at one of the two addresses, and the port of a pod behind it.
+type localPort struct {
+	protocol string
+	at, to   netip.AddrPort
+}
 
 // set opens these ports and closes all others. If a program listens there already, it keeps the
-// port.
+// port for that protocol.
 func (l *loopback) set(ports []netstack.HostPort) error {
-	wanted := map[relay]bool{}
+	wanted := map[localPort]bool{}
 	for _, p := range ports {
 		if p.InRange {
 			continue
 		}
 		for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()} {
-			wanted[relay{netip.AddrPortFrom(a, p.Host), netip.AddrPortFrom(p.Pod, p.Port)}] = true
+			for _, protocol := range []string{netstack.ProtocolTCP, netstack.ProtocolUDP} {
+				wanted[localPort{protocol, netip.AddrPortFrom(a, p.Host), netip.AddrPortFrom(p.Pod, p.Port)}] = true
+			}
 		}
 	}
 	l.mu.Lock()
@@ -48,13 +55,25 @@ func (l *loopback) set(ports []netstack.HostPort) error {
 		if l.open[r] != nil {
 			continue
 		}
-		var listener net.Listener
-		if linux.Within(l.fd, func() (err error) { listener, err = net.Listen("tcp", r.at.String()); return err }) == nil {
+		if listener, err := l.listen(r); err == nil {
 			l.open[r] = listener
-			go l.serve(listener, r.to)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// listen opens a port, and serves it until it is closed.
+func (l *loopback) listen(p localPort) (io.Closer, error) {
+	if p.protocol == netstack.ProtocolUDP {
+		return relay.OpenUDP(l.fd, p.at, p.to)
+	}
+
+	var listener net.Listener
+	if err := linux.Within(l.fd, func() (err error) { listener, err = net.Listen("tcp", p.at.String()); return err }); err != nil {
+		return nil, err
+	}
+	go l.serve(listener, p.to)
+	return listener, nil
 }
 
 // serve connects clients with the pod until the listener is closed.

@@ -3,7 +3,7 @@ package hostports
 import (
 	"errors"
 	"fmt"
-	"net"
+	"io"
 	"net/netip"
 	"slices"
 	"sync"
@@ -56,7 +56,7 @@ func New(cfg Config) (*Table, error) {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}
 	kernel := nft.Table{Namespace: fd, Family: unix.NFPROTO_INET, Name: TableName}
-	return &Table{Mirror: nft.NewMirror(kernel), cfg: cfg, local: loopback{fd: fd, open: map[relay]net.Listener{}}}, nil
+	return &Table{Mirror: nft.NewMirror(kernel), cfg: cfg, local: loopback{fd: fd, open: map[localPort]io.Closer{}}}, nil
 }
 
 // Close closes the namespace. The table stays, but the loopback addresses don't answer any more.
