@@ -121,7 +121,7 @@ func TestOutageOfResolvers(t *testing.T) {
 		for query := range strings.FieldsSeq(queries) {
 			name, result, _ := strings.Cut(query, ":")
 			now = now.Add(minOutage)
-			f.failed.note([]string{"127.0.0.99:53"}, name+".", results[result], now)
+			f.failed.note([]string{"127.0.0.99:53"}, question(name+" A"), results[result], now)
 		}
 		if _, got := f.Outage(now); got != want {
 			t.Errorf("%s: outage is %v, want %v", queries, got, want)

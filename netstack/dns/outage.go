@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -35,11 +36,12 @@ type streak struct {
 	mu      sync.Mutex // guards the fields below
 	outage  Outage
 	last    time.Time
+	query   *dns.Msg // the latest that failed
 	domains []string // that were rejected; at most minDomains
 }
 
 // note records the result of a query to some resolvers.
-func (s *streak) note(servers []string, name string, err error, now time.Time) {
+func (s *streak) note(servers []string, q *dns.Msg, err error, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -51,28 +53,45 @@ func (s *streak) note(servers []string, name string, err error, now time.Time) {
 		s.outage, s.domains = Outage{Resolvers: servers, Since: now}, nil
 	}
 	s.outage.Queries++
-	s.last = now
+	s.last, s.query = now, q.Copy()
 	if !errors.Is(err, errRejected) {
 		return
 	}
 
 	s.outage.Rejecting = true
-	if labels := dns.SplitDomainName(strings.ToLower(name)); len(labels) > 1 && len(s.domains) < minDomains {
+	if labels := dns.SplitDomainName(strings.ToLower(q.Question[0].Name)); len(labels) > 1 && len(s.domains) < minDomains {
 		if domain := strings.Join(labels[len(labels)-2:], "."); !slices.Contains(s.domains, domain) {
 			s.domains = append(s.domains, domain)
 		}
 	}
 }
 
-// Outage reports whether the machine's current resolvers fail. It judges by the queries of pods, and sends none.
+// isLasting reports whether enough queries have failed, for long enough. The caller holds mu.
+func (s *streak) isLasting() bool {
+	return s.outage.Queries >= minFailed && s.last.Sub(s.outage.Since) >= minOutage
+}
+
+// Retry repeats the latest failed query while the failures are too few or too brief for an outage. A resolver whose port is
+// closed fails all attempts of a lookup at once, so they don't show whether it is down or was only restarting.
+func (f *Forwarder) Retry(ctx context.Context) {
+	s := &f.failed
+	s.mu.Lock()
+	q, undecided := s.query, s.outage.Queries > 0 && !s.isLasting()
+	s.mu.Unlock()
+
+	if undecided {
+		_, _ = f.Ask(ctx, q) // it notes the result
+	}
+}
+
+// Outage reports whether the machine's current resolvers fail. It judges by the queries of pods and of [Forwarder.Retry].
 func (f *Forwarder) Outage(now time.Time) (Outage, bool) {
 	servers, _ := f.current() // without any, queries fail too
 	s := &f.failed
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	lasting := s.outage.Queries >= minFailed && s.last.Sub(s.outage.Since) >= minOutage
 	general := !s.outage.Rejecting || len(s.domains) >= minDomains
 	current := now.Sub(s.last) < outageAge && slices.Equal(servers, s.outage.Resolvers)
-	return s.outage, lasting && general && current
+	return s.outage, s.isLasting() && general && current
 }

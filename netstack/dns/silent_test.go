@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 )
@@ -43,5 +44,29 @@ func TestADeadResolverIsAskedLastUntilItReturns(t *testing.T) {
 	r.probe(t.Context(), q, first, dialFrom(""))
 	if order, due := r.plan(servers); !slices.Equal(order, servers) || len(due) > 0 {
 		t.Errorf("after its return, the order is %v, and %v are probed", order, due)
+	}
+}
+
+// One lookup fails at once at a closed port, and no pod asks again.
+func TestAClosedPortIsAnOutageUnlessItOpensAgain(t *testing.T) {
+	for _, returns := range []bool{false, true} {
+		server, stop := resolverAt(t, "127.0.0.1:0")
+		stop()
+		f := NewForwarder(addr("1"))
+		f.servers, f.read = []string{server}, time.Now().Add(time.Hour) // a file can't name the port
+		if _, err := f.Ask(t.Context(), question("a.example A")); err == nil {
+			t.Fatal("a closed port has answered")
+		}
+
+		f.failed.outage.Since = f.failed.outage.Since.Add(-minOutage)
+		if returns {
+			resolverAt(t, server)
+		}
+		for range 2 * minFailed {
+			f.Retry(t.Context())
+		}
+		if o, down := f.Outage(time.Now()); down == returns || o.Queries > minFailed {
+			t.Errorf("the resolver returns: %v; got an outage: %v, after %d failed queries", returns, down, o.Queries)
+		}
 	}
 }

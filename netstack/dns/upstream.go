@@ -61,7 +61,7 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 	}
 	servers, err := f.current()
 	if err != nil {
-		f.failed.note(nil, q.Question[0].Name, err, time.Now())
+		f.failed.note(nil, q, err, time.Now())
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
@@ -69,7 +69,7 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 	}
 
 	m, err := f.asked.ask(ctx, q, servers, dialFrom(f.Machine))
-	f.failed.note(servers, q.Question[0].Name, err, time.Now())
+	f.failed.note(servers, q, err, time.Now())
 	if err == nil {
 		f.cache.put(q, m)
 	}

@@ -77,7 +77,9 @@ func lookupsCountFrom(o *lifecycle.Object, now time.Time) (from time.Time, faile
 }
 
 // checkResolvers reports an outage of the machine's resolvers.
-func (t *Traffic) checkResolvers(context.Context) ([]finding.Finding, error) {
+func (t *Traffic) checkResolvers(ctx context.Context) ([]finding.Finding, error) {
+	t.Names.Upstream.Retry(ctx)
+
 	now := time.Now()
 	o, down := t.Names.Upstream.Outage(now)
 	return machine.ResolversRules.Judge(machine.Resolvers{
