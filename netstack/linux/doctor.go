@@ -185,26 +185,22 @@ func (n *Network) linksForIPv6(plan *host.RoutePlan, state machineState, uplinks
 	return slices.DeleteFunc(slices.Compact(links), func(link string) bool { return link == "" })
 }
 
-// checkIPv6 reports the links on which IPv6 is disabled, or that it is disabled on all. People usually disable it in a file,
-// so the remedy names the files.
+// checkIPv6 reports the owner's links that lack IPv6 although pods need it there: the loopback interface, and some uplinks. The peer
+// turns it on only for its own links. The setting of "all" means nothing once it is written to each link.
 func (n *Network) checkIPv6(uplinks []string) (found []Finding) {
 	report := func(link, where string) {
 		if n.host.isIPv6Disabled(link) {
+			setting := netstack.Sysctl{Key: disableIPv6(link), Value: "0"}.Setting()
 			found = append(found, Finding{
-				Check: "ipv6", Problem: "IPv6 is disabled on " + where,
-				Remedy: "remove disable_ipv6 from /etc/sysctl.conf and /etc/sysctl.d, and run: sysctl -w " +
-					netstack.Sysctl{Key: disableIPv6(link), Value: "0"}.Setting(),
+				Check: "ipv6", CutsOff: true, Problem: "IPv6 is disabled on " + where,
+				Remedy: "add " + setting + " after the last disable_ipv6 in /etc/sysctl.conf or /etc/sysctl.d, and run: sysctl -w " + setting,
 			})
 		}
 	}
 
-	report("all", "all links")
-	if len(found) > 0 {
-		return found
-	}
-	report("lo", "the loopback interface")
+	report("lo", "the loopback interface, so pods reach neither each other nor their name server")
 	for _, link := range uplinks {
-		report(link, "uplink "+link)
+		report(link, "uplink "+link+", so pods don't reach other machines")
 	}
 	return found
 }

@@ -57,7 +57,7 @@ func TestMachineThatBootsWithoutIPv6(t *testing.T) {
 			}
 
 			found := doctor(t, m)
-			if strings.Count(found, "ipv6: ") != 1 || !strings.Contains(found, setting+"=0") || !strings.Contains(found, "/etc/sysctl.d") {
+			if !strings.Contains(found, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0") || !strings.Contains(found, "/etc/sysctl.d") {
 				t.Errorf("the doctor found:\n%s", found)
 			}
 		})

@@ -185,9 +185,7 @@ func (n *Network) repair(ctx context.Context, pods *touched) {
 	all, links := pods.take()
 	overlapped := n.requests.watch()
 	before := n.writes.Load()
-	if err := n.repairMachine(ctx); err != nil {
-		n.log.Warn("repair the machine's network", "err", err)
-	}
+	failed := n.repairMachine(ctx)
 	all = pods.uplinksChanged(n) || all
 
 	for _, id := range n.attached() {
@@ -203,6 +201,11 @@ func (n *Network) repair(ctx context.Context, pods *touched) {
 	if n.cfg.Repair != nil {
 		if err := n.cfg.Repair(); err != nil {
 			n.log.Warn("repair what belongs to the network", "err", err)
+		}
+	}
+	if failed != nil { // its routes may have needed the tunnel's link
+		if err := n.repairMachine(ctx); err != nil {
+			n.log.Warn("repair the machine's network", "err", err)
 		}
 	}
 	if after := n.writes.Load(); after != before && !overlapped() {
