@@ -124,7 +124,8 @@ var codes = []Code{
 		"Check that the machines reach the authority and trust its certificate, and that every host of the site leads to them on port 80."},
 	{ClockSkew, "The machine's clock differs too much from the cluster's.", "Set the clock, or run a time service such as systemd-timesyncd."},
 	{ClusterPort, "The cluster's peer, tunnel or sites have a host port of the pod.",
-		"Choose another port in spec.containers.*.hostPorts, or in `ports` of a Compose file."},
+		"Choose another port in spec.containers.*.hostPorts, or in `ports` of a Compose file. " +
+			"The flag --wireguard-port of `peer install` moves the tunnel."},
 	{Conflict, "Two people changed the same field at the same time.", "Compare the values with `peer status`, and set the field again."},
 	{ContainerExited, "A container exited.", "Read its last lines with `peer logs --previous`."},
 	{DataDirCopied, "The data directory was copied from another machine, so that two peers would use the same key. For an hour, " +

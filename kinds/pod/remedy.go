@@ -18,6 +18,7 @@ const (
 	refusedDrained      sched.Code = "drained"
 	refusedProgram      sched.Code = "program"       // a program of the machine has a host port
 	refusedClusterPort  sched.Code = "cluster port"  // the cluster has a host port, as it would on a new machine
+	refusedTunnelPort   sched.Code = "tunnel port"   // the same, but it is the port of WireGuard, which can move
 	refusedApart        sched.Code = "apart"         // the machine runs a pod that this one must stay away from
 	refusedMemoryCgroup sched.Code = "memory cgroup" // the machine can't limit memory
 	refusedDevice       sched.Code = "device"        // the machine lacks a device
@@ -52,8 +53,10 @@ func preciseCode(code sched.Code, spec api.Fields, machine *lifecycle.Object, al
 	switch listeners := Listeners(spec, machine); {
 	case code == sched.RefusedBarred:
 		return code
-	case slices.ContainsFunc(listeners, host.IsCluster):
+	case slices.Contains(listeners, host.ByPeer), slices.Contains(listeners, host.BySites):
 		return refusedClusterPort
+	case slices.Contains(listeners, host.ByTunnel):
+		return refusedTunnelPort
 	case code == sched.RefusedPort && len(listeners) > 0:
 		return refusedProgram
 	case code == sched.RefusedStanding && alive:
@@ -88,7 +91,9 @@ func makeRoom(refusals []sched.Refusal) (r finding.Remedy) {
 	}{
 		{len(faulty) > 0, "check " + strings.Join(faulty, " and ")},
 		{has(refusedProgram), "stop the program that uses the port"},
-		{has(refusedProgram, refusedClusterPort, sched.RefusedPort), "choose another host port"},
+		{has(refusedProgram, refusedClusterPort, refusedTunnelPort, sched.RefusedPort), "choose another host port"},
+		{has(refusedTunnelPort), "move the tunnel by adding --wireguard-port=PORT to the flags of `peer install` on " +
+			strings.Join(by[refusedTunnelPort], " or ")},
 		{has(sched.RefusedCapacity, sched.RefusedBefore), "reduce the requirements"},
 		{has(sched.RefusedCapacity, sched.RefusedBefore), "free some capacity"},
 		{has(refusedDevice), "connect the device (a CDI device also needs its file in /etc/cdi)"},
@@ -98,7 +103,7 @@ func makeRoom(refusals []sched.Refusal) (r finding.Remedy) {
 		{has(refusedMemoryCgroup), "turn the memory cgroup on as `peer doctor` on " + strings.Join(by[refusedMemoryCgroup], " or ") + " says"},
 		{has(sched.RefusedLabel), "label another machine with `peer machine label`"},
 		{has(sched.RefusedBarred), "allow it on " + strings.Join(by[sched.RefusedBarred], " or ")},
-		{!has(refusedClusterPort), "add a machine"},
+		{!has(refusedClusterPort, refusedTunnelPort), "add a machine"},
 	} {
 		if way.applies {
 			ways = append(ways, way.text)

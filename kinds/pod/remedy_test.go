@@ -21,10 +21,11 @@ func TestRemedyForAMissingLabel(t *testing.T) {
 }
 
 // Stopping the peer is no remedy, and a new machine would have the same ports.
-func TestOnlyAnotherPortHelpsIfTheClusterHasIt(t *testing.T) {
+func TestRemedyDependsOnWhoHasThePort(t *testing.T) {
 	spec := api.Fields{"spec.containers.app.ports.p": "80", "spec.containers.app.hostPorts.p": "7946"}
 	for by, want := range map[string]string{
-		host.ByPeer: "Choose another host port.", host.ByTunnel: "Choose another host port.", host.BySites: "Choose another host port.",
+		host.ByPeer: "Choose another host port.", host.BySites: "Choose another host port.",
+		host.ByTunnel:   "Choose another host port or move the tunnel by adding --wireguard-port=PORT to the flags of `peer install` on m1.",
 		"nginx (pid 7)": "Stop the program that uses the port, choose another host port, or add a machine.",
 	} {
 		listening := lifecycle.Result{Outputs: api.Fields{"status.listening.7946": api.Str(by)}}
