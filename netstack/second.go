@@ -5,6 +5,8 @@ import (
 	"hash/crc32"
 	"net/netip"
 	"slices"
+
+	"starling.dev/starling/internal/base/claims"
 )
 
 // An IPv4 alias stands for a pod, a service or a machine in all pods that have one. Its last 16 bits, its number, are unique in the
@@ -25,10 +27,13 @@ const AliasOverhead = 20 + 8
 
 // AliasRanges returns the ranges that aliases can come from, the best first. Most are in Docker's 172.16.0.0/12.
 func AliasRanges() (list []netip.Prefix) {
-	for second := range byte(16) {
-		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{172, 16 + second}), aliasBits))
+	for _, text := range claims.AliasRanges() {
+		block := netip.MustParsePrefix(text)
+		for a := block.Addr().As4(); block.Contains(netip.AddrFrom4(a)); a[1]++ {
+			list = append(list, netip.PrefixFrom(netip.AddrFrom4(a), aliasBits))
+		}
 	}
-	return append(list, netip.MustParsePrefix("10.61.0.0/16"), netip.MustParsePrefix("198.18.0.0/16"))
+	return list
 }
 
 // AliasRange returns the first of [AliasRanges] that overlaps none of some networks, or else the last.

@@ -1,10 +1,15 @@
 package claims
 
+import "strings"
+
 // The address ranges, which are the same on every machine.
 const (
 	PodRange        = "10.63.0.0/16"
 	TranslatorRange = "10.62.0.0/16"
 )
+
+// AliasRanges returns the ranges from which a cluster takes one /16 for its aliases, the best first.
+func AliasRanges() []string { return []string{"172.16.0.0/12", "10.61.0.0/16", "198.18.0.0/16"} }
 
 // MachineIPv4 is the address at which a pod reaches its own machine. RFC 7335 keeps its range from every network.
 const MachineIPv4 = "192.0.0.7"
@@ -32,6 +37,10 @@ func Ranges() []Named {
 	return []Named{
 		{PodRange, "the IPv4 addresses of the machine's pods"},
 		{TranslatorRange, "the NAT64: pods with `ipv4: clat`, and IPv4 connections to pods on other machines"},
+		{
+			"one /16 of " + strings.Join(AliasRanges(), ", "),
+			"aliases, the IPv4 addresses of pods and services in the whole cluster: the first /16 that no machine's main table has a route into",
+		},
 		{MachineIPv4 + "/32", "the machine itself, as its pods see it"},
 	}
 }
