@@ -88,7 +88,7 @@ func (p Peer) nextHop() netip.Addr {
 	return p.Via.WithZone("")
 }
 
-// machineSysctls returns the settings that turn forwarding on. Links that need router
+// machineSysctls returns the settings that turn IPv6 and forwarding on. Links that need router
 // advertisements are told to keep accepting them first: otherwise the kernel drops the routes that
 // it learned from them as soon as forwarding begins.
 func machineSysctls(m Machine) []Sysctl {
@@ -96,7 +96,7 @@ func machineSysctls(m Machine) []Sysctl {
 	for _, link := range m.AcceptRA {
 		s = append(s, Sysctl{"net/ipv6/conf/" + link + "/accept_ra", "2"})
 	}
-	s = append(s, Sysctl{claims.Forwarding6, "1"})
+	s = append(s, Sysctl{claims.NoLoopback6, "0"}, Sysctl{claims.Forwarding6, "1"})
 	if m.IPv4.IsValid() {
 		s = append(s, Sysctl{claims.Forwarding4, "1"})
 	}

@@ -139,7 +139,11 @@ func (n *Network) checkSysctls(uplinks []string) []Finding {
 	var want []expectation
 	for _, s := range claims.Sysctls() {
 		if s.Without != "" {
-			want = append(want, expectation{"forwarding", s.Key, "0", s.Without, s.Value})
+			check, bad := "forwarding", "0"
+			if s.Key == claims.NoLoopback6 {
+				check, bad = "ipv6", "1"
+			}
+			want = append(want, expectation{check, s.Key, bad, s.Without, s.Value})
 		}
 	}
 	if len(uplinks) > 1 {
@@ -185,22 +189,17 @@ func (n *Network) linksForIPv6(plan *host.RoutePlan, state machineState, uplinks
 	return slices.DeleteFunc(slices.Compact(links), func(link string) bool { return link == "" })
 }
 
-// checkIPv6 reports the owner's links that lack IPv6 although pods need it there: the loopback interface, and some uplinks. The peer
-// turns it on only for its own links. The setting of "all" means nothing once it is written to each link.
+// checkIPv6 reports the uplinks that lack IPv6 although pods need it there. The peer does not turn it on, since that could give the
+// machine a public address. The setting of "all" means nothing once it is written to each link.
 func (n *Network) checkIPv6(uplinks []string) (found []Finding) {
-	report := func(link, where string) {
+	for _, link := range uplinks {
 		if n.host.isIPv6Disabled(link) {
 			setting := netstack.Sysctl{Key: disableIPv6(link), Value: "0"}.Setting()
 			found = append(found, Finding{
-				Check: "ipv6", CutsOff: true, Problem: "IPv6 is disabled on " + where,
+				Check: "ipv6", CutsOff: true, Problem: "IPv6 is disabled on uplink " + link + ", so pods don't reach other machines",
 				Remedy: "add " + setting + " after the last disable_ipv6 in /etc/sysctl.conf or /etc/sysctl.d, and run: sysctl -w " + setting,
 			})
 		}
-	}
-
-	report("lo", "the loopback interface, so pods reach neither each other nor their name server")
-	for _, link := range uplinks {
-		report(link, "uplink "+link+", so pods don't reach other machines")
 	}
 	return found
 }

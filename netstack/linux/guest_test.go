@@ -207,21 +207,16 @@ func TestAnUplinkNeedsIPv6OnlyWithoutATunnel(t *testing.T) {
 	a.attach(2)
 }
 
-// A hardening script turns IPv6 off on all links. The owner's links stay so, and pods need only the loopback interface back.
+// A hardening script turns IPv6 off on all links. The owner's uplink stays so.
 func TestIPv6IsTurnedOffUnderRunningPods(t *testing.T) {
 	m := newCluster(t, 1).machines[0]
 	p, other := m.attach(1), m.attach(2)
 	server := serve(t, other.path, other.Address)
 	m.sh(t, "sysctl -qw net.ipv6.conf.all.disable_ipv6=1")
-	m.Repair(t.Context())
-
-	found, err := m.Doctor(t.Context(), nil)
-	check(t, err)
-	if len(found) != 1 || !found[0].CutsOff {
-		t.Fatalf("the doctor found %+v; want one fault that cuts pods off", found)
+	if found := doctor(t, m); !strings.Contains(found, "IPv6 is disabled on the loopback") {
+		t.Errorf("before a repair, the doctor found:\n%s", found)
 	}
-	_, remedy, _ := strings.Cut(found[0].Remedy, "run: ")
-	m.sh(t, remedy)
+
 	m.Repair(t.Context())
 	m.attach(1) // without Run, no repair learns that the pods' links have changed
 	m.attach(2)
@@ -229,7 +224,7 @@ func TestIPv6IsTurnedOffUnderRunningPods(t *testing.T) {
 	reaches(t, p.path, server, p.Address)
 	reaches(t, p.path, serve(t, m.node.Namespace, netstack.MachineAddress(m.own)), p.Address)
 	if found := doctor(t, m); found != "" {
-		t.Errorf("after the remedy, the doctor found:\n%s", found)
+		t.Errorf("after the repair, the doctor found:\n%s", found)
 	}
 	if got := m.sh(t, "sysctl -n net.ipv6.conf.eth0.disable_ipv6"); got != "1\n" {
 		t.Errorf("disable_ipv6 of the uplink is %q; want it left at 1", got)
@@ -244,7 +239,7 @@ func TestOneRepairRestoresTheRoutesThroughATunnel(t *testing.T) {
 	a.restart()
 	check(t, a.Routes(t.Context(), plan))
 
-	a.sh(t, "sysctl -qw net.ipv6.conf.all.disable_ipv6=1 net.ipv6.conf.lo.disable_ipv6=0")
+	a.sh(t, "sysctl -qw net.ipv6.conf.all.disable_ipv6=1")
 	a.Repair(t.Context())
 	if routes := a.sh(t, "ip -6 route show dev slwg"); !strings.Contains(routes, b.own.String()) {
 		t.Errorf("the tunnel has the routes %q; want one to %s", routes, b.own)

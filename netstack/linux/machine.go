@@ -131,11 +131,7 @@ func (n *Network) applyMachinePlan(plan netstack.Plan, state machineState) error
 	if err := n.host.setLoopbackUp(); err != nil {
 		return err
 	}
-	err := n.host.syncAddresses(state.addresses, plan.Addresses, n.oursOnMachine, state.byName)
-	if err != nil && n.host.isIPv6Disabled("lo") {
-		return fmt.Errorf("IPv6 is disabled on this machine, and `peer doctor` there says how to enable it: %w", err)
-	}
-	return err
+	return n.host.syncAddresses(state.addresses, plan.Addresses, n.oursOnMachine, state.byName)
 }
 
 func (s *space) setLoopbackUp() error {

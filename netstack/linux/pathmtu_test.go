@@ -41,25 +41,16 @@ func TestPathThatDropsLargePackets(t *testing.T) {
 	}
 }
 
-// A machine that boots with IPv6 disabled gets no addresses. The error and the doctor name the setting, and no path is probed.
 func TestMachineThatBootsWithoutIPv6(t *testing.T) {
 	for _, links := range []string{"all", "lo"} {
 		t.Run(links, func(t *testing.T) {
-			m := newCluster(t, 2).machines[0]
-			setting := "net.ipv6.conf." + links + ".disable_ipv6"
-			m.sh(t, "sysctl -qw "+setting+"=1")
-			failed := m.Routes(t.Context(), m.plan())
-			if found, err := m.CheckPaths([]string{"m2"}); err != nil || len(found) > 0 {
-				t.Errorf("CheckPaths returned %v, %v", found, err)
-			}
-			if failed == nil || !strings.Contains(failed.Error(), "IPv6 is disabled") {
-				t.Errorf("Routes returned %v", failed)
-			}
+			m := newCluster(t, 1).machines[0]
+			m.sh(t, "sysctl -qw net.ipv6.conf."+links+".disable_ipv6=1")
+			m.restart()
+			check(t, m.Routes(t.Context(), m.plan()))
 
-			found := doctor(t, m)
-			if !strings.Contains(found, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0") || !strings.Contains(found, "/etc/sysctl.d") {
-				t.Errorf("the doctor found:\n%s", found)
-			}
+			p := m.attach(1)
+			reaches(t, p.path, serve(t, m.node.Namespace, netstack.MachineAddress(m.own)), p.Address)
 		})
 	}
 }

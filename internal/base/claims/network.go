@@ -55,6 +55,9 @@ func Links() []Named {
 	}
 }
 
+// NoLoopback6 is the key of the setting that turns IPv6 off on the loopback interface.
+const NoLoopback6 = "net/ipv6/conf/lo/disable_ipv6"
+
 // Sysctl is a setting of the kernel that the peer sets.
 type Sysctl struct {
 	Key   string // below /proc/sys; LINK stands for the name of a link
@@ -68,6 +71,7 @@ type Sysctl struct {
 func Sysctls() []Sysctl {
 	const lanOnly = "answering for pods on the LAN; only in the network mode lan"
 	return []Sysctl{
+		{NoLoopback6, "0", "the machine's address in the cluster", "IPv6 is disabled on the loopback interface, so pods have no network"},
 		{Forwarding6, "1", "all traffic of pods", "the machine does not forward IPv6, so its pods have no network"},
 		{Forwarding4, "1", "the IPv4 traffic of pods", "the machine does not forward IPv4, so its pods can't reach IPv4 addresses"},
 		{"net/ipv6/conf/LINK/accept_ra", "2", "keeping the routes from router advertisements; only on links that accepted them", ""},

@@ -33,8 +33,7 @@ If a VPN's routing rule takes these addresses, the doctor prints a rule that exe
 	aboutSysctls = "The peer sets these again if something resets them. A machine that did not forward before forwards only\n" +
 		"for pods and for other programs' bridges, unless its peer has the flag `--router`.\n" +
 		"`peer doctor` says how many packets that has dropped.\n" +
-		"The peer turns IPv6 on again for its own links only. If `disable_ipv6` is set on the loopback interface, its pods are cut off\n" +
-		"until you set `net.ipv6.conf.lo.disable_ipv6=0`.\n\n"
+		"It also turns IPv6 on again for its own links.\n\n"
 	aboutLinks = "The peer also owns the nftables tables whose names begin with `" + claims.Table + "`.\n" +
 		"It restores them and its routes.\n\n"
 	aboutPackages = "If programs are missing, `peer machine add` installs the packages with the first two needs.\n\n"
