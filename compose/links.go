@@ -146,8 +146,8 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 		shared, networks = append(shared, s.sharedNetworks...), append(networks, s.ownNetworks...)
 	}
 	networks = append(networks, shared...)
-	if len(networks) == 0 {
-		return nil
+	if err := p.keepWrittenLinks(ctx, c, networks); err != nil || len(networks) == 0 {
+		return err
 	}
 	if len(shared) > 0 {
 		p.Objects[config.Key(p.Namespace, inventory)][inventoryNetworks] = api.Str(strings.Join(unique(shared), " "))
@@ -182,6 +182,23 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 	p.setLinks(n, links)
 	p.omitDottedNames(n, others)
 	return nil
+}
+
+// keepWrittenLinks keeps the deployed links that only a person can have written: those to a whole namespace, and those on a network of
+// the service that is not among the ones on which the apply chooses the links.
+func (p *Project) keepWrittenLinks(ctx context.Context, c Cluster, networks []string) error {
+	deployed, err := visible(ctx, c, "Service")
+	for key, f := range p.Objects {
+		var kept []string
+		for _, text := range deployed[key].Strings(servicekind.FieldLinks) {
+			_, network, _ := strings.Cut(text, "/")
+			if network == "" || (slices.Contains(f.Strings(servicekind.FieldDomains), network) && !slices.Contains(networks, network)) {
+				kept = append(kept, text)
+			}
+		}
+		setList(f, servicekind.FieldLinks, kept)
+	}
+	return err
 }
 
 // chooseLinks returns the links that the project keeps or gets, and notes the impossible ones.
@@ -309,7 +326,7 @@ func (p *Project) setLinks(n neighbourhood, links []link) {
 	}
 
 	for _, f := range p.Objects {
-		var own []string
+		own := f.Strings(servicekind.FieldLinks)
 		for _, l := range links {
 			if slices.Contains(f.Strings(servicekind.FieldDomains), l.network) {
 				own = append(own, l.String())

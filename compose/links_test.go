@@ -226,3 +226,18 @@ func TestTheNameInTheEnvFileIsAProjectsOwn(t *testing.T) {
 		}
 	}
 }
+
+func TestAnApplyKeepsTheLinksThatAPersonWrote(t *testing.T) {
+	const text = "{networks: {net: " + externalNetwork + "}, services: {main: {image: a, networks: [net]}}}"
+	for _, name := range []string{"shop", "staging"} {
+		for _, link := range []string{"db", "db/shared"} {
+			h := homelab{objects: map[api.Key]api.Fields{}, foreign: []string{"db"}}
+			h.apply(t, "db", externalNetwork, "")
+			h.applyFile(t, name, text)
+			h.objects[api.Key{Kind: "Service", Namespace: name, Name: "main"}][servicekind.FieldLinks] = api.List(link)
+			if got := linksOf(h.applyFile(t, name, text), "main"); got != link {
+				t.Errorf("%s has the links %q, want %q", name, got, link)
+			}
+		}
+	}
+}
