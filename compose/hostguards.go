@@ -24,6 +24,8 @@ const inventoryGuards = "spec.values.guards"
 type hostGuard struct {
 	label      string // its place in the files
 	host, path string
+	// settings holds the result of guardSettings for the label's own route, or nil if it has none.
+	settings api.Fields
 }
 
 // findHostGuards returns the guards in the labels of the selected services, whether their routes are converted or not.
@@ -32,7 +34,12 @@ func findHostGuards(p *conversion) (guards []hostGuard) {
 		r, at := p.proxies.routers[name], "services."+name+".labels."
 		for _, router := range r.names() {
 			if !r.access[router].Private && !r.leadsToProxy(router) && r.guards(router, p.proxies.middlewares) {
-				guards = append(guards, guardsOfRule(at+router, r.rule(router))...)
+				for _, g := range guardsOfRule(at+router, r.rule(router)) {
+					if f := p.Objects[siteKey(p.Namespace, g.host)]; slices.Contains(r.converted, router) {
+						g.settings = guardSettings(p.Namespace, f, g.routeIn(f).At)
+					}
+					guards = append(guards, g)
+				}
 			}
 		}
 		for _, block := range caddyBlocks(r.labels) {
@@ -47,7 +54,7 @@ func guardsOfRule(label string, rule proxy.Rule) (guards []hostGuard) {
 	for _, host := range rule.Hosts() {
 		for _, path := range append(rule.Paths(), proxy.Path{Text: "/"}) {
 			if rule.MayTake(host, path.Text) {
-				guards = append(guards, hostGuard{label, host, path.Text})
+				guards = append(guards, hostGuard{label: label, host: host, path: path.Text})
 			}
 		}
 	}
@@ -61,41 +68,64 @@ func guardsOfBlock(label, addresses string, block proxy.Settings) (guards []host
 		return nil
 	}
 
-	for _, address := range proxy.List(addresses) {
+	for _, address := range slices.DeleteFunc(proxy.List(addresses), proxy.HasOtherPort) {
 		paths := proxy.CaddyPaths(address, block)
 		if len(paths) == 0 {
 			paths = []proxy.Path{{Text: "/", IsPrefix: true}}
 		}
 		for _, path := range paths {
 			if !path.IsPublic() {
-				guards = append(guards, hostGuard{label, proxy.CaddyHost(address), cmp.Or(path.Text, "/")})
+				guards = append(guards, hostGuard{label: label, host: proxy.CaddyHost(address), path: cmp.Or(path.Text, "/")})
 			}
 		}
 	}
 	return guards
 }
 
-// isLostIn reports whether a site sends the guard's path to a service, by another route than a guarded one for just this path.
-func (g hostGuard) isLostIn(f api.Fields) bool {
-	var best site.Route
+// guardSettings returns the fields by which a route refuses visitors, in a form that is the same in all namespaces. The secret with
+// the users is named after its middleware, and a proxy has only one of each name.
+func guardSettings(namespace string, f api.Fields, at string) api.Fields {
+	if !hasGuard(f, at) {
+		return nil
+	}
+
+	var logins []string
+	for _, address := range append(f.Strings(at+".auth.askFirst"), f.String(at+".auth.forward")) {
+		if host, rest, ok := strings.Cut(address, ":"); ok && !strings.Contains(host, ".") {
+			address = host + "." + namespace + ":" + rest
+		}
+		logins = append(logins, address)
+	}
+	return api.Fields{"allow": api.List(unique(f.Strings(at + ".allow"))...), "users": f[at+".auth.basic"], "logins": api.List(logins...)}
+}
+
+// routeIn returns the route by which a site sends the guard's path to a service, or the zero route.
+func (g hostGuard) routeIn(f api.Fields) (best site.Route) {
 	for _, r := range site.Routes(f) {
 		if len(r.Weights) > 0 && strings.HasPrefix(g.path+"/", r.Path) && len(r.Path) >= len(best.Path) {
 			best = r
 		}
 	}
-
-	isOwn := strings.TrimSuffix(best.Path, "/") == strings.TrimSuffix(g.path, "/")
-	return best.At != "" && !(isOwn && hasGuard(f, best.At))
+	return best
 }
 
-// siteIn returns the public site that gets the requests for the guard's host by its name or a wildcard, or the zero key.
+// isLostIn reports whether a site serves the guard's path by a route that has neither the same guard, nor one for just this path.
+func (g hostGuard) isLostIn(namespace string, f api.Fields) bool {
+	r := g.routeIn(f)
+	if r.At == "" {
+		return false
+	}
+
+	settings := guardSettings(namespace, f, r.At)
+	isOwn := strings.TrimSuffix(r.Path, "/") == strings.TrimSuffix(g.path, "/")
+	return settings == nil || (!isOwn && !maps.Equal(settings, g.settings))
+}
+
+// siteIn returns the public site that names the guard's host, or the zero key.
 func (g hostGuard) siteIn(sites map[api.Key]api.Fields) api.Key {
-	_, domain, _ := strings.Cut(g.host, ".")
-	for _, host := range []string{g.host, "*." + domain} {
-		for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
-			if slices.Contains(sites[key].Strings("spec.hosts"), host) && !site.IsInternal(sites[key]) {
-				return key
-			}
+	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
+		if slices.Contains(sites[key].Strings("spec.hosts"), g.host) && !site.IsInternal(sites[key]) {
+			return key
 		}
 	}
 	return api.Key{}
@@ -148,7 +178,7 @@ func pathsOf(f api.Fields) (paths []string) {
 // refuseLostGuard fails if a site from the labels of another project serves the path of one of this project's guards.
 func (p *Project) refuseLostGuard(ctx context.Context, c Cluster, g hostGuard, sites map[api.Key]api.Fields) error {
 	key := g.siteIn(sites)
-	if key.Namespace == p.Namespace || !g.isLostIn(sites[key]) || isHandWritten(sites[key]) {
+	if key.Namespace == p.Namespace || !g.isLostIn(key.Namespace, sites[key]) || isHandWritten(sites[key]) {
 		return nil
 	}
 
@@ -181,7 +211,8 @@ func (p *Project) refuseBypasses(ctx context.Context, c Cluster, sites, deployed
 			host, path, _ := strings.Cut(text, "/")
 			g := hostGuard{host: host, path: "/" + path}
 			key := g.siteIn(sites)
-			if p.Objects[key] != nil && !isHandWritten(sites[key]) && g.isLostIn(sites[key]) && !g.isLostIn(deployed[key]) {
+			becomesLost := g.isLostIn(key.Namespace, sites[key]) && !g.isLostIn(key.Namespace, deployed[key])
+			if p.Objects[key] != nil && !isHandWritten(sites[key]) && becomesLost {
 				return fmt.Errorf("the labels of project %s may guard %s, which %s would serve without that guard; %s",
 					other, text, key, oneProjectPerHost(key))
 			}

@@ -12,7 +12,8 @@ import (
 // applyLabels applies a project with one labelled service behind a shared proxy.
 func (h homelab) applyLabels(t *testing.T, name, labels string) (*Project, error) {
 	t.Helper()
-	files := behindTraefik("", middlewares+"lan.ipallowlist.sourcerange=10.0.0.0/8, "+middlewares+"zip.compress=true", "")
+	files := behindTraefik("", middlewares+"lan.ipallowlist.sourcerange=10.0.0.0/8, "+middlewares+"zip.compress=true, "+
+		middlewares+"vpn.ipallowlist.sourcerange=10.8.0.0/16, "+middlewares+"login.forwardauth.address=http://sso/", "")
 	if strings.HasPrefix(labels, "caddy") {
 		files = behindCaddy("", "")
 	}
@@ -26,8 +27,9 @@ func (h homelab) applyLabels(t *testing.T, name, labels string) (*Project, error
 }
 
 const (
-	adminRouter = `traefik.http.routers.b.rule: 'Host("a.test") && PathPrefix("/admin")', traefik.http.routers.b.middlewares: `
-	adminBlock  = `caddy: a.test, caddy.handle_path: "/admin/*", caddy.handle_path.reverse_proxy: "{{upstreams}}", `
+	guardedRouter = ruleLabel + ", traefik.http.routers.a.middlewares: "
+	adminRouter   = `traefik.http.routers.b.rule: 'Host("a.test") && PathPrefix("/admin")', traefik.http.routers.b.middlewares: `
+	adminBlock    = `caddy: a.test, caddy.handle_path: "/admin/*", caddy.handle_path.reverse_proxy: "{{upstreams}}", `
 )
 
 func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
@@ -36,6 +38,8 @@ func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
 		hasSite     bool
 	}{
 		"an allow list":           {ruleLabel, adminRouter + "lan", true},
+		"another allow list":      {guardedRouter + "lan", adminRouter + "vpn", true},
+		"a further login":         {guardedRouter + "lan", adminRouter + "'lan,login'", true},
 		"an unknown middleware":   {ruleLabel, adminRouter + "sso@file", false},
 		"a handle of Caddy":       {caddyRoute, adminBlock + "caddy.handle_path.basic_auth.ada: hash", false},
 		"a block with only users": {caddyRoute, `caddy: a.test, caddy.basic_auth: "/admin/*", caddy.basic_auth.ada: hash`, false},
@@ -64,6 +68,7 @@ func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
 	for name, c := range map[string]struct{ first, second string }{
 		"no guard":          {ruleLabel, adminRouter + "zip"},
 		"another path":      {docs, adminRouter + "lan"},
+		"the same guards":   {guardedRouter + "'lan,login'", adminRouter + "'login,zip,lan'"},
 		"the same labels":   {adminRouter + "lan", adminRouter + "lan"},
 		"the guard's first": {adminRouter + "lan", ruleLabel + ", traefik.http.routers.a.middlewares: zip"},
 	} {
@@ -83,5 +88,21 @@ func TestAWrittenSiteMayServeThePathsOfAnotherProject(t *testing.T) {
 	h.objects[siteKey("wiki", "a.test")] = api.Fields{"spec.hosts": api.List("a.test"), "spec.to": api.Str("web:80")}
 	if _, err := h.applyLabels(t, "adm", adminRouter+"lan"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAGuardForAnotherHostOrPortIsNotLost(t *testing.T) {
+	const users = `, caddy.reverse_proxy: "{{upstreams}}", caddy.basic_auth.ada: hash`
+	for open, guard := range map[string]string{
+		`caddy: "*.test", caddy.reverse_proxy: "{{upstreams}}"`: "caddy: a.test" + users,
+		caddyRoute: `caddy: "a.test:8443"` + users,
+	} {
+		for _, order := range [][]string{{open, guard}, {guard, open}} {
+			h := homelab{objects: map[api.Key]api.Fields{}}
+			h.applyLabels(t, "first", order[0])
+			if _, err := h.applyLabels(t, "second", order[1]); err != nil {
+				t.Errorf("%q: %v", order, err)
+			}
+		}
 	}
 }

@@ -118,3 +118,10 @@ func (c *Caddy) isOnIngress(to Container) bool {
 func CaddyHost(address string) string {
 	return strings.ToLower(caddyHost().FindStringSubmatch(address)[1])
 }
+
+// HasOtherPort reports whether an address of Caddy names a port other than 80 and 443.
+func HasOtherPort(address string) bool {
+	host, _, _ := strings.Cut(strings.ReplaceAll(address, "://", ""), "/")
+	_, port, ok := strings.Cut(host, ":")
+	return ok && port != "80" && port != "443"
+}

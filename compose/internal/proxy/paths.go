@@ -86,8 +86,8 @@ func pathsOf(matcher, arg string) (paths []Path, matches truth) {
 
 // CaddyPaths returns the paths that a block handles at one of its addresses, on the ports of sites.
 func CaddyPaths(address string, block Settings) (paths []Path) {
-	host, path, hasPath := strings.Cut(strings.ReplaceAll(address, "://", ""), "/")
-	if _, port, ok := strings.Cut(host, ":"); ok && port != "80" && port != "443" {
+	_, path, hasPath := strings.Cut(strings.ReplaceAll(address, "://", ""), "/")
+	if HasOtherPort(address) {
 		return nil
 	}
 	if hasPath {
