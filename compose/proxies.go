@@ -16,8 +16,10 @@ import (
 type proxies struct {
 	traefiks   []*proxy.Traefik // never empty
 	caddies    []*proxy.Caddy
-	containers []proxy.Container   // of both
-	routers    map[string]*routers // by service; that of a shared project is PROJECT/SERVICE
+	containers []proxy.Container // of both
+	// displaced lists the proxies that don't count, since another project has one of their kind.
+	displaced []proxy.Container
+	routers   map[string]*routers // by service; that of a shared project is PROJECT/SERVICE
 	// shared lists the projects of proxyVariable. Their routers are never converted, but may guard a host.
 	shared []*types.Project
 	// middlewares holds the labels that define Traefik's middlewares.
@@ -29,10 +31,10 @@ type proxies struct {
 // readProxies needs the project as Docker would run it: with its profiles, and with the services of [Options.Without].
 func readProxies(p *conversion) *proxies {
 	all := &proxies{routers: map[string]*routers{}, middlewares: proxy.Settings{}}
-	for _, c := range p.findProxies(proxy.Container.IsCaddy) {
+	for _, c := range all.choose(p, proxy.Container.IsCaddy) {
 		all.caddies, all.containers = append(all.caddies, proxy.ReadCaddy(c)), append(all.containers, c)
 	}
-	for _, c := range p.findProxies(proxy.Container.IsTraefik) {
+	for _, c := range all.choose(p, proxy.Container.IsTraefik) {
 		all.traefiks, all.containers = append(all.traefiks, proxy.ReadTraefik(c)), append(all.containers, c)
 	}
 	if len(all.traefiks) == 0 {
@@ -114,23 +116,6 @@ func (all *proxies) withRoutes(own *types.Project) []string {
 		_, leftOut := own.DisabledServices[name]
 		return leftOut
 	})
-}
-
-// findProxies returns the proxies of one kind: those of the projects that proxyVariable names, or else this project's own.
-func (p *conversion) findProxies(matches func(proxy.Container) bool) []proxy.Container {
-	if p.namesItself {
-		return findContainers(append(slices.Clone(p.shared), p), matches)
-	}
-	shared := findContainers(p.shared, matches)
-	if len(shared) == 0 {
-		return findContainers([]*conversion{p}, matches)
-	}
-
-	for _, c := range containersAmong(p, p.source.Services, matches) {
-		p.note("the settings of service %s don't count, since %s names another proxy; if both serve the public, add . to its list",
-			c.Service.Name, proxyVariable)
-	}
-	return shared
 }
 
 // findContainers returns the selected services that match, or else the matching ones of other profiles.

@@ -235,6 +235,7 @@ func (p *conversion) convert(without []string) error {
 		s.convert()
 	}
 	finishSites(p)
+	refuseDisplacedGuards(p)
 	p.guards = findHostGuards(p)
 	omitProxyAliases(p)
 	noteSharedSecrets(p)

@@ -63,6 +63,7 @@ func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
 			through = []*proxy.Traefik{t}
 		}
 		r.access[router] = accessThrough(through, r.labels.Below(router), c)
+		r.addGuardsOf(readers, router, c)
 		otherTarget := r.otherTarget(router)
 		if otherTarget != "" {
 			r.foreign = append(r.foreign, router)
@@ -144,6 +145,34 @@ func accessThrough(traefiks []*proxy.Traefik, router proxy.Settings, to proxy.Co
 		}
 	}
 	return best
+}
+
+// addGuardsOf gives a router the guards of all proxies, if they are of several projects. Nothing tells which of them the public uses.
+func (r *routers) addGuardsOf(traefiks []*proxy.Traefik, router string, to proxy.Container) {
+	a := r.access[router]
+	isOfAnother := func(t *proxy.Traefik) bool { return t.Container().Project != traefiks[0].Container().Project }
+	if a.Closed != "" || !slices.ContainsFunc(traefiks, isOfAnother) {
+		return
+	}
+
+	for _, t := range traefiks {
+		other := t.Access(r.labels.Below(router), to)
+		if mayRestrict(t, other, to) {
+			r.access[router] = other
+			return
+		}
+		for _, name := range other.Middlewares {
+			if other.Closed == "" && !slices.Contains(a.Middlewares, name) {
+				a.Middlewares = append(a.Middlewares, name)
+			}
+		}
+	}
+	r.access[router] = a
+}
+
+// mayRestrict reports whether a proxy may refuse some of the public in a way that no site can, given its access to a service.
+func mayRestrict(t *proxy.Traefik, a proxy.Access, to proxy.Container) bool {
+	return a.Closed != "" && !a.Private && !t.IsAssumed() && t.Reaches(to)
 }
 
 func (r *routers) names() (list []string) {

@@ -59,12 +59,13 @@ func (p *conversion) loadProxy(ctx context.Context, o Options, list string) erro
 		}
 	}
 
-	isProxy := func(c proxy.Container) bool { return c.IsTraefik() || c.IsCaddy() }
 	if len(findContainers(p.withShared(), isProxy)) == 0 {
 		return fmt.Errorf("%s has no service that runs Traefik or caddy-docker-proxy; name the proxy's directory", list)
 	}
 	return nil
 }
+
+func isProxy(c proxy.Container) bool { return c.IsTraefik() || c.IsCaddy() }
 
 // loadOther adds the project of a directory or a file to the shared ones, unless it is this one. It gets its own .env, and the exported
 // variables, but for those of Compose itself, which are meant for this project.
@@ -79,6 +80,12 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 	if info.IsDir() {
 		if o, err = o.In(path); err != nil {
 			return err
+		}
+	}
+	if resolved(p.computer, path) == resolved(p.computer, p.dir) {
+		p.namesItself = true
+		if len(o.Files) == 0 || len(findContainers([]*conversion{p}, isProxy)) > 0 { // else the directory's default file may have the proxy
+			return nil
 		}
 	}
 	if len(o.Files) == 0 {

@@ -29,12 +29,17 @@ func readShared(t *testing.T, files map[string]string, environment ...string) (*
 	all := map[string]string{"app/.env": proxyVariable + "=../edge"}
 	maps.Copy(all, files)
 
+	return Read(t.Context(), Options{Files: []string{filepath.Join(writeTree(t, all), "app/compose.yaml")}, Environment: environment})
+}
+
+// writeTree returns a new directory with some files.
+func writeTree(t *testing.T, files map[string]string) string {
 	dir := t.TempDir()
-	for name, text := range all {
+	for name, text := range files {
 		os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755)
 		os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644)
 	}
-	return Read(t.Context(), Options{Files: []string{filepath.Join(dir, "app/compose.yaml")}, Environment: environment})
+	return dir
 }
 
 // behindTraefik returns the files of a service for a.test with further labels, and of a Traefik with labels and flags.

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,11 +42,16 @@ func TestAnOwnProxyDoesNotOverrideTheSharedOne(t *testing.T) {
 	selected := with(files, "app/compose.yaml", strings.Replace(files["app/compose.yaml"], "profiles: [dev], ", "", 1))
 
 	for _, files := range []map[string]string{
-		files, with(files, "edge/compose.yaml", inProfile), selected, with(selected, "edge/compose.yaml", inProfile),
+		files, with(files, "edge/compose.yaml", inProfile), selected,
+		with(with(selected, "edge/compose.yaml", inProfile), "edge/.env", "COMPOSE_PROFILES=live"),
 	} {
 		if f := mustReadShared(t, files).Objects[siteOfA]; f["spec.routes.all--paths.allow"] != api.List("10.0.0.0/8") {
 			t.Errorf("the site is %v, want the shared proxy's allow list", f)
 		}
+	}
+
+	if _, err := readShared(t, with(selected, "edge/compose.yaml", inProfile)); !strings.Contains(fmt.Sprint(err), "COMPOSE_PROFILES") {
+		t.Errorf("got %v, want a refusal for the guard of the shared proxy in another profile", err)
 	}
 
 	wantNote(t, mustReadShared(t, selected), "the settings of service dev don't count")
@@ -194,6 +200,63 @@ func TestAHeaderWithCredentialsInASiteIsReported(t *testing.T) {
 		p := mustReadShared(t, behindTraefik("traefik.http.routers.a.middlewares: m", middlewares+"m.headers.customrequestheaders."+header, ""))
 		if got := strings.Contains(fmt.Sprint(p.Notes), "contains the value of the header"); got != want {
 			t.Errorf("%s: the notes are %q, want one about the header: %t", header, p.Notes, want)
+		}
+	}
+}
+
+// besideOwnTraefik returns the files of a service for a.test with its own Traefik, and of a shared one without guards.
+func besideOwnTraefik(flags string) map[string]string {
+	own := `, own: {image: traefik, ports: ["443:443"], volumes: ["./r.yml:/r.yml"],
+  labels: [` + middlewares + `lan.ipallowlist.sourcerange=10.0.0.0/8, ` + middlewares + `zip.compress=true],
+  command: [--providers.docker, "--entrypoints.websecure.address=:443", ` + flags + `]}`
+	return with(behindTraefik("", "", ""), "app/compose.yaml", fmt.Sprintf(onEdge, ruleLabel, own))
+}
+
+const entryMiddlewares = "--entrypoints.websecure.http.middlewares="
+
+func TestTheGuardsOfAnOwnProxyAreHonouredOrRefused(t *testing.T) {
+	lan := besideOwnTraefik(entryMiddlewares + "lan@docker")
+	inFile := with(besideOwnTraefik("--providers.file.filename=/r.yml"), "app/r.yml",
+		`http: {routers: {k: {rule: 'Host("a.test")', priority: 99, service: web-app@docker, middlewares: [lan@docker]}}}`)
+	caddy := with(behindCaddy("", ""), "app/compose.yaml", fmt.Sprintf(onEdge, caddyRoute,
+		`, own: {image: caddy-docker-proxy, command: [docker-proxy, --caddyfile-path=/c], volumes: ["./c:/c"]}`))
+
+	for name, files := range map[string]map[string]string{
+		"a middleware":  lan,
+		"a restriction": besideOwnTraefik("--entrypoints.websecure.http.tls.options=mutual@file"),
+		"a file router": inFile,
+		"a Caddyfile":   with(caddy, "app/c", "a.test {\n abort\n}"),
+	} {
+		if _, err := readShared(t, files); !strings.Contains(fmt.Sprint(err), "add . to") {
+			t.Errorf("%s: got %v, want a refusal", name, err)
+		}
+		p, err := readShared(t, with(files, "app/.env", proxyVariable+"=../edge,."))
+		if err == nil && p.Objects[siteOfA] != nil && !hasGuard(p.Objects[siteOfA], routeForAll) {
+			t.Errorf("%s, with . in the list: the site is %v, want no open one", name, p.Objects[siteOfA])
+		}
+	}
+
+	inProfile := strings.Replace(lan["edge/compose.yaml"], "image: traefik,", "image: traefik, profiles: [dev],", 1)
+	for _, files := range []map[string]string{with(lan, "edge/compose.yaml", inProfile), with(lan, "app/.env", proxyVariable+"=.,../edge")} {
+		if f := mustReadShared(t, files).Objects[siteOfA]; !hasGuard(f, routeForAll) {
+			t.Errorf("the site is %v, want the own proxy's allow list", f)
+		}
+	}
+
+	mustReadShared(t, besideOwnTraefik(entryMiddlewares+"zip@docker"))
+	mustReadShared(t, with(lan, "edge/compose.yaml", fmt.Sprintf(sharedTraefik, "", entryMiddlewares+"lan@docker")))
+	mustReadShared(t, with(inFile, "app/r.yml", strings.Replace(inFile["app/r.yml"], "a.test", "b.test", 1)))
+}
+
+func TestTheOwnDirectoryNamesTheProjectWhateverItsFile(t *testing.T) {
+	files := with(besideOwnTraefik(entryMiddlewares+"lan@docker"), "app/.env", proxyVariable+"=.,../edge")
+	files["app/prod.yaml"] = files["app/compose.yaml"]
+	delete(files, "app/compose.yaml")
+
+	for _, files := range []map[string]string{files, with(files, "app/compose.yaml", "services: {web: {image: a}}")} {
+		p, err := Read(t.Context(), Options{Files: []string{filepath.Join(writeTree(t, files), "app/prod.yaml")}})
+		if err != nil || !hasGuard(p.Objects[siteOfA], routeForAll) {
+			t.Errorf("got %v, want a site with the own proxy's allow list", err)
 		}
 	}
 }
