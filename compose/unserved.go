@@ -155,7 +155,7 @@ func (p *Project) hasSiteBeside(service string) bool {
 
 // MayBeBehind reports whether front, a proxy or tunnel that is left out, may have a route to a service that [Project.Unserved] doesn't
 // know. That is so if its settings name the service. If they don't show all routes, it is also so for the services that front depends
-// on. If it depends on none, it is so for all but backends, such as a database.
+// on, and for all others but backends, such as a database.
 func (p *Project) MayBeBehind(service, front string) bool {
 	s, selected := p.Services[service]
 	return selected && s.proxied.mayBeBehind(front)
@@ -171,7 +171,7 @@ func (p *conversion) mayBeBehind(service, front string) bool {
 
 	_, awaited := from.Service.DependsOn[service]
 	_, announced := to.Service.Environment["VIRTUAL_HOST"] // to nginx-proxy
-	return awaited || announced || (len(from.Service.DependsOn) == 0 && !p.isBackend(service))
+	return awaited || announced || !p.isBackend(service)
 }
 
 // isBackend reports whether a selected service depends on a service.

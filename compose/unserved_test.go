@@ -121,8 +121,7 @@ func TestTheServicesBehindAProxyThatIsLeftOut(t *testing.T) {
 	const nginx = "image: nginx, volumes: ['./conf:/etc/nginx/nginx.conf']"
 	for _, tt := range []struct{ front, conf, want string }{
 		{"image: nginx", "", "web worker"},
-		{"image: nginx, depends_on: [api]", "", "api"},
-		{"build: ., depends_on: [web], environment: {TO: 'http://api:80'}", "", "api web"},
+		{"image: nginx, depends_on: [api]", "", "api web worker"},
 		{"image: nginx, environment: {TO: 'http://api:80', DB_HOST: db}", "", "api web worker"},
 		{nginx, "location /db { proxy_pass http://web; } # worker\nupstream u { server api:80; }", "api web"},
 		{nginx + ", environment: {API: api}", "proxy_pass http://web; proxy_pass http://${API};", "api web"},
