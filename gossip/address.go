@@ -101,8 +101,8 @@ func (hostAddresses) Towards(target netip.Addr) (netip.Addr, error) {
 // is the configured address, the bound address if that is a single one, an address that
 // leads to or from another machine, or the source address of the default route. The last
 // one is only a guess. A chosen address stays as long as the machine has it, so that the
-// choice doesn't flap between equally good interfaces. Only a proven address that the machine
-// has lost replaces its stand-in when it returns.
+// choice doesn't flap between equally good interfaces. The stand-in for a proven address that the
+// machine has lost stays only until that returns, or until it leads to no other machine.
 type advertised struct {
 	fixed netip.Addr
 	host  addresses
@@ -183,7 +183,9 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		a.addr, a.proven, a.lost = a.lost[i], true, a.lost[:i]
 		return changed, nil
 	}
-	if a.fixed.IsValid() || a.settled(targets) {
+
+	isStale := len(a.lost) > 0 && !a.leadsToAny(targets)
+	if a.fixed.IsValid() || (!isStale && a.settled(targets)) {
 		return false, nil
 	}
 	own, err := a.host.Own()
@@ -191,7 +193,7 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		return false, err
 	}
 	a.listed = own
-	if a.proven && slices.Contains(own, a.addr) {
+	if a.proven && !isStale && slices.Contains(own, a.addr) {
 		return false, nil
 	}
 	addr, proven := a.pick(targets, own)
@@ -202,7 +204,7 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		return false, nil // a new guess is no better than the old one
 	}
 	changed = a.addr != addr
-	if changed && a.proven {
+	if changed && a.proven && !slices.Contains(own, a.addr) {
 		const most = 4
 		a.lost = append(a.lost[max(len(a.lost)-most+1, 0):], a.addr)
 	}
@@ -217,6 +219,14 @@ func (a *advertised) settled(targets []netip.Addr) bool {
 		return false
 	}
 	return a.isHere(a.addr)
+}
+
+// leadsToAny reports whether packets to one of the targets come from the chosen address.
+func (a *advertised) leadsToAny(targets []netip.Addr) bool {
+	return slices.ContainsFunc(targets, func(t netip.Addr) bool {
+		src, err := a.host.Towards(t)
+		return err == nil && src == a.addr
+	})
 }
 
 // isHere reports whether an address routes to this machine itself.

@@ -183,3 +183,16 @@ func TestAdvertisedAddressOverTime(t *testing.T) {
 	h.set(append(h.own, "192.168.56.10"), map[string]string{"192.168.56.10": "192.168.56.10", "192.168.57.11": "192.168.57.10"})
 	step("and it returns with its link", "192.168.56.10", true, choose("192.168.57.11"))
 }
+
+// While the link to the other machines has no address, the default route seems to lead to them.
+func TestANewAddressOfTheClustersLinkReplacesTheStandIn(t *testing.T) {
+	const nat, other = "10.0.2.15", "192.168.56.11"
+	h := &fakeHost{}
+	a := newAdvertised(netip.Addr{}, netip.Addr{}, h)
+	for _, now := range []string{"192.168.56.13", nat, "192.168.56.14", "192.168.56.14"} {
+		h.set([]string{nat, now}, map[string]string{"default": nat, other: now, now: now})
+		if _, err := a.choose(addrs([]string{other})); err != nil || a.current().String() != now {
+			t.Errorf("the machine advertises %s, %v; want %s", a.current(), err, now)
+		}
+	}
+}
