@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/miekg/dns"
@@ -36,7 +37,7 @@ type streak struct {
 	mu      sync.Mutex // guards the fields below
 	outage  Outage
 	last    time.Time
-	query   *dns.Msg // the latest that failed
+	refused *dns.Msg // the latest query, if it met a closed port
 	domains []string // that were rejected; at most minDomains
 }
 
@@ -46,14 +47,17 @@ func (s *streak) note(servers []string, q *dns.Msg, err error, now time.Time) {
 	defer s.mu.Unlock()
 
 	if err == nil {
-		s.outage = Outage{}
+		s.outage, s.refused = Outage{}, nil
 		return
 	}
 	if s.outage.Queries == 0 || now.Sub(s.last) >= outageAge || !slices.Equal(servers, s.outage.Resolvers) {
 		s.outage, s.domains = Outage{Resolvers: servers, Since: now}, nil
 	}
 	s.outage.Queries++
-	s.last, s.query = now, q.Copy()
+	s.last, s.refused = now, nil
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		s.refused = q.Copy()
+	}
 	if !errors.Is(err, errRejected) {
 		return
 	}
@@ -66,20 +70,14 @@ func (s *streak) note(servers []string, q *dns.Msg, err error, now time.Time) {
 	}
 }
 
-// isLasting reports whether enough queries have failed, for long enough. The caller holds mu.
-func (s *streak) isLasting() bool {
-	return s.outage.Queries >= minFailed && s.last.Sub(s.outage.Since) >= minOutage
-}
-
-// Retry repeats the latest failed query while the failures are too few or too brief for an outage. A resolver whose port is
-// closed fails all attempts of a lookup at once, so they don't show whether it is down or was only restarting.
+// Retry repeats the latest query if it met a closed port. All attempts of a lookup fail at once there, so they don't show whether the
+// resolver is down or was only restarting. Other failures may be those of the name.
 func (f *Forwarder) Retry(ctx context.Context) {
-	s := &f.failed
-	s.mu.Lock()
-	q, undecided := s.query, s.outage.Queries > 0 && !s.isLasting()
-	s.mu.Unlock()
+	f.failed.mu.Lock()
+	q := f.failed.refused
+	f.failed.mu.Unlock()
 
-	if undecided {
+	if q != nil {
 		_, _ = f.Ask(ctx, q) // it notes the result
 	}
 }
@@ -91,7 +89,8 @@ func (f *Forwarder) Outage(now time.Time) (Outage, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	lasting := s.outage.Queries >= minFailed && s.last.Sub(s.outage.Since) >= minOutage
 	general := !s.outage.Rejecting || len(s.domains) >= minDomains
 	current := now.Sub(s.last) < outageAge && slices.Equal(servers, s.outage.Resolvers)
-	return s.outage, s.isLasting() && general && current
+	return s.outage, lasting && general && current
 }

@@ -2,6 +2,7 @@ package dns
 
 import (
 	"net"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -65,8 +66,19 @@ func TestAClosedPortIsAnOutageUnlessItOpensAgain(t *testing.T) {
 		for range 2 * minFailed {
 			f.Retry(t.Context())
 		}
-		if o, down := f.Outage(time.Now()); down == returns || o.Queries > minFailed {
+		if o, down := f.Outage(time.Now()); down == returns {
 			t.Errorf("the resolver returns: %v; got an outage: %v, after %d failed queries", returns, down, o.Queries)
 		}
+	}
+}
+
+func TestANameThatTimesOutIsNotAskedAgain(t *testing.T) {
+	f := NewForwarder(addr("1"), "/no/resolv.conf")
+	f.failed.note(nil, question("dead.example A"), os.ErrDeadlineExceeded, time.Now().Add(-minOutage))
+	for range minFailed {
+		f.Retry(t.Context())
+	}
+	if o, down := f.Outage(time.Now()); down {
+		t.Errorf("one failed lookup has become an outage: %+v", o)
 	}
 }
