@@ -37,7 +37,7 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.hostPorts.*", Type: api.TypePort,
 		Doc: "A port of the machine that is forwarded to the container's port of this name, for TCP and UDP, at all addresses of " +
 			"the machine. Only one pod on a machine can have it. At 127.0.0.1 and ::1 it works while the peer runs, " +
-			"and a program that listens there first keeps the port."},
+			"UDP only on the pod's own machine. A program that listens there first keeps the port."},
 	{Path: "spec.containers.*.resources.cpu", Type: api.TypeCPU,
 		Doc: "The container's limit in cores, which is also reserved unless reserve.cpu is lower. " +
 			"By default, it has no reservation and no limit."},

@@ -19,12 +19,19 @@ import (
 
 const (
 	maxFlows  = 512 // a further one replaces the least recently used
-	idleTime  = 2 * time.Minute
 	udpHeader = 8
 )
 
 // ends identifies a flow by its client and the address that the client sends to.
 type ends struct{ client, asked netip.AddrPort }
+
+// idleTime returns for how long a flow lasts without a datagram. Each lookup of a name has a flow of its own, and ends within seconds.
+func (e ends) idleTime() time.Duration {
+	if e.asked.Port() == 53 {
+		return 10 * time.Second
+	}
+	return 2 * time.Minute
+}
 
 type flow struct {
 	net.Conn // to the program
@@ -117,7 +124,7 @@ func awaitDatagram(conn *net.UDPConn) {
 func (f *flow) send(e ends, data []byte) bool {
 	f.used = time.Now()
 	if e.asked.Addr().Is6() { // a silent service may have moved, so its flow expires
-		_ = f.SetReadDeadline(f.used.Add(idleTime))
+		_ = f.SetReadDeadline(f.used.Add(e.idleTime()))
 	}
 	_, err := f.Write(data)
 	if err != nil {
@@ -147,7 +154,7 @@ func (p pod) answer(l *net.UDPConn, e ends, program net.Conn) {
 		}
 	}
 
-	for program.SetReadDeadline(time.Now().Add(idleTime)) == nil {
+	for program.SetReadDeadline(time.Now().Add(e.idleTime())) == nil {
 		n, err := program.Read(packet[udpHeader:])
 		if err != nil {
 			return

@@ -291,4 +291,9 @@ func TestUDPAtLocalhost(t *testing.T) {
 
 	linuxtest.Check(t, table.Set(netstack.Entrances{}))
 	listen("127.0.0.1:53")
+
+	remote := port(w, 0, 1194, 8053)
+	remote.Remote = true
+	linuxtest.Check(t, table.Set(netstack.Entrances{Ports: []netstack.HostPort{remote}}))
+	listen("0.0.0.0:1194")
 }

@@ -37,8 +37,10 @@ func (l *loopback) set(ports []netstack.HostPort) error {
 			continue
 		}
 		for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()} {
-			for _, protocol := range []string{netstack.ProtocolTCP, netstack.ProtocolUDP} {
-				wanted[localPort{protocol, netip.AddrPortFrom(a, p.Host), netip.AddrPortFrom(p.Pod, p.Port)}] = true
+			at, to := netip.AddrPortFrom(a, p.Host), netip.AddrPortFrom(p.Pod, p.Port)
+			wanted[localPort{netstack.ProtocolTCP, at, to}] = true
+			if !p.Remote { // the port is reserved only on the pod's machine, and a program may want it here later
+				wanted[localPort{netstack.ProtocolUDP, at, to}] = true
 			}
 		}
 	}
