@@ -121,6 +121,19 @@ func (g hostGuard) isLostIn(namespace string, f api.Fields) bool {
 	return settings == nil || (!isOwn && !maps.Equal(settings, g.settings))
 }
 
+// becomesLost reports whether a change of a site loses the guard of another project, whose settings are unknown. A route with any guard
+// may have had the same one. It may change that guard, since both projects follow a change of their middleware one after the other.
+func (g hostGuard) becomesLost(namespace string, before, after api.Fields) bool {
+	if r := g.routeIn(before); r.At != "" && hasGuard(before, r.At) {
+		now := g.routeIn(after)
+		if now.Path == r.Path && now.At != "" {
+			return !hasGuard(after, now.At)
+		}
+		g.settings = guardSettings(namespace, before, r.At)
+	}
+	return g.isLostIn(namespace, after) && !g.isLostIn(namespace, before)
+}
+
 // siteIn returns the public site that names the guard's host, or the zero key.
 func (g hostGuard) siteIn(sites map[api.Key]api.Fields) api.Key {
 	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
@@ -142,11 +155,11 @@ func (p *Project) trackGuards(ctx context.Context, c Cluster) (string, error) {
 		return "", err
 	}
 
-	sites, addsRoutes := maps.Clone(deployed), false
+	sites, changesRoutes := maps.Clone(deployed), false
 	for key := range p.labelled {
 		if f := p.Objects[key]; f != nil {
 			sites[key] = f
-			addsRoutes = addsRoutes || !slices.Equal(pathsOf(f), pathsOf(deployed[key]))
+			changesRoutes = changesRoutes || !maps.Equal(guardedPaths(f), guardedPaths(deployed[key]))
 		}
 	}
 	sites = p.withBeside(sites)
@@ -162,15 +175,17 @@ func (p *Project) trackGuards(ctx context.Context, c Cluster) (string, error) {
 		unserved = append(unserved, g.host+g.path)
 	}
 
-	if addsRoutes {
+	if changesRoutes {
 		err = p.refuseBypasses(ctx, c, sites, deployed)
 	}
 	return strings.Join(unique(unserved), " "), err
 }
 
-func pathsOf(f api.Fields) (paths []string) {
+// guardedPaths returns for each path of a site whether its route has a guard.
+func guardedPaths(f api.Fields) map[string]bool {
+	paths := map[string]bool{}
 	for _, r := range site.Routes(f) {
-		paths = append(paths, r.Path)
+		paths[r.Path] = hasGuard(f, r.At)
 	}
 	return paths
 }
@@ -211,8 +226,7 @@ func (p *Project) refuseBypasses(ctx context.Context, c Cluster, sites, deployed
 			host, path, _ := strings.Cut(text, "/")
 			g := hostGuard{host: host, path: "/" + path}
 			key := g.siteIn(sites)
-			becomesLost := g.isLostIn(key.Namespace, sites[key]) && !g.isLostIn(key.Namespace, deployed[key])
-			if p.Objects[key] != nil && !isHandWritten(sites[key]) && becomesLost {
+			if p.Objects[key] != nil && !isHandWritten(sites[key]) && g.becomesLost(key.Namespace, deployed[key], sites[key]) {
 				return fmt.Errorf("the labels of project %s may guard %s, which %s would serve without that guard; %s",
 					other, text, key, oneProjectPerHost(key))
 			}

@@ -106,3 +106,18 @@ func TestAGuardForAnotherHostOrPortIsNotLost(t *testing.T) {
 		}
 	}
 }
+
+func TestASiteKeepsAGuardThatAnotherProjectShares(t *testing.T) {
+	h := homelab{objects: map[api.Key]api.Fields{}}
+	h.applyLabels(t, "home", guardedRouter+"lan")
+	if _, err := h.applyLabels(t, "adm", adminRouter+"lan"); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := h.applyLabels(t, "home", ruleLabel); err == nil || !strings.Contains(err.Error(), "adm may guard a.test/admin") {
+		t.Errorf("without its guard: got %v, want a refusal", err)
+	}
+	if _, err := h.applyLabels(t, "home", guardedRouter+"vpn"); err != nil {
+		t.Errorf("with other addresses: %v", err)
+	}
+}
