@@ -31,7 +31,7 @@ func faultFindings(found Faults, ownContainerd bool) (out []finding.Finding) {
 		}
 		out = append(out, finding.Finding{
 			Topic: "container runtime", Code: api.RuntimeUnavailable, Severity: finding.Critical, Sentence: found.Runtime,
-			Remedy: finding.Run("Run %s, which leaves the containers running.", restart),
+			Remedy: finding.Run("Run %s, which leaves the containers running. If containerd was removed, install it again.", restart),
 		})
 	}
 	if found.Disk != "" {
