@@ -102,7 +102,7 @@ func (hostAddresses) Towards(target netip.Addr) (netip.Addr, error) {
 // leads to or from another machine, or the source address of the default route. The last
 // one is only a guess. A chosen address stays as long as the machine has it, so that the
 // choice doesn't flap between equally good interfaces. The stand-in for a proven address that the
-// machine has lost stays only until that returns, or until it leads to no other machine.
+// machine has lost stays only until that returns. If it is the default route's, it also goes once it leads to no other machine.
 type advertised struct {
 	fixed netip.Addr
 	host  addresses
@@ -184,7 +184,7 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 		return changed, nil
 	}
 
-	isStale := len(a.lost) > 0 && !a.leadsToAny(targets)
+	isStale := len(a.lost) > 0 && len(targets) > 0 && a.leadsToAny([]netip.Addr{anywhere4, anywhere6}) && !a.leadsToAny(targets)
 	if a.fixed.IsValid() || (!isStale && a.settled(targets)) {
 		return false, nil
 	}

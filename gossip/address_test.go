@@ -185,7 +185,7 @@ func TestAdvertisedAddressOverTime(t *testing.T) {
 }
 
 // While the link to the other machines has no address, the default route seems to lead to them.
-func TestANewAddressOfTheClustersLinkReplacesTheStandIn(t *testing.T) {
+func TestTheNextAddressOfTheClustersLinkReplacesTheStandIn(t *testing.T) {
 	const nat, other = "10.0.2.15", "192.168.56.11"
 	h := &fakeHost{}
 	a := newAdvertised(netip.Addr{}, netip.Addr{}, h)
@@ -194,5 +194,10 @@ func TestANewAddressOfTheClustersLinkReplacesTheStandIn(t *testing.T) {
 		if _, err := a.choose(addrs([]string{other})); err != nil || a.current().String() != now {
 			t.Errorf("the machine advertises %s, %v; want %s", a.current(), err, now)
 		}
+	}
+
+	h.set(h.own, map[string]string{"default": nat, "192.168.56.14": "192.168.56.14"})
+	if changed, _ := a.choose(addrs([]string{other})); changed {
+		t.Errorf("while the link is down, the machine advertises %s", a.current())
 	}
 }
