@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/miekg/dns"
+
+	"starling.dev/starling/internal/base/neterr"
 )
 
 const (
@@ -37,7 +38,7 @@ type streak struct {
 	mu      sync.Mutex // guards the fields below
 	outage  Outage
 	last    time.Time
-	refused *dns.Msg // the latest query, if it met a closed port
+	refused *dns.Msg // the latest query, if it met only closed ports
 	domains []string // that were rejected; at most minDomains
 }
 
@@ -55,7 +56,7 @@ func (s *streak) note(servers []string, q *dns.Msg, err error, now time.Time) {
 	}
 	s.outage.Queries++
 	s.last, s.refused = now, nil
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	if neterr.AllRefused(err) {
 		s.refused = q.Copy()
 	}
 	if !errors.Is(err, errRejected) {
@@ -70,7 +71,7 @@ func (s *streak) note(servers []string, q *dns.Msg, err error, now time.Time) {
 	}
 }
 
-// Retry repeats the latest query if it met a closed port. All attempts of a lookup fail at once there, so they don't show whether the
+// Retry repeats the latest query if it met only closed ports. All attempts of a lookup fail at once there, so they don't show whether the
 // resolver is down or was only restarting. Other failures may be those of the name.
 func (f *Forwarder) Retry(ctx context.Context) {
 	f.failed.mu.Lock()

@@ -1,9 +1,11 @@
 package dns
 
 import (
+	"errors"
 	"net"
 	"os"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -74,7 +76,7 @@ func TestAClosedPortIsAnOutageUnlessItOpensAgain(t *testing.T) {
 
 func TestANameThatTimesOutIsNotAskedAgain(t *testing.T) {
 	f := NewForwarder(addr("1"), "/no/resolv.conf")
-	f.failed.note(nil, question("dead.example A"), os.ErrDeadlineExceeded, time.Now().Add(-minOutage))
+	f.failed.note(nil, question("dead.example A"), errors.Join(syscall.ECONNREFUSED, os.ErrDeadlineExceeded), time.Now().Add(-minOutage))
 	for range minFailed {
 		f.Retry(t.Context())
 	}

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/fanout"
+	"starling.dev/starling/internal/base/neterr"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
@@ -51,7 +52,7 @@ func (k Knocker) Knock(ctx context.Context, silent []peer.MemberInfo, patience t
 		switch conn, err := k.Dial(ctx, m.ID); {
 		case err == nil:
 			conn.Close() // it has just returned
-		case allRefused(err):
+		case neterr.AllRefused(err): // one of the addresses may be a former one of the machine
 			return observe.DeadPeer(m.Name, m.Since)
 		case ctx.Err() != nil && !errors.Is(err, syscall.ECONNREFUSED) && <-isUp:
 			return observe.MutePeer(m.Name, m.Since)
@@ -59,15 +60,6 @@ func (k Knocker) Knock(ctx context.Context, silent []peer.MemberInfo, patience t
 		return finding.Finding{}
 	})
 	return slices.DeleteFunc(found, func(f finding.Finding) bool { return f.Code == "" })
-}
-
-// allRefused reports whether each address that was dialled has refused. One of them may be a former address of the machine.
-func allRefused(err error) bool {
-	var joined interface{ Unwrap() []error }
-	if errors.As(err, &joined) {
-		return !slices.ContainsFunc(joined.Unwrap(), func(one error) bool { return !allRefused(one) })
-	}
-	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // withoutExplainedDeaths drops the guess that a peer has died for each machine whose silence has a better explanation.
