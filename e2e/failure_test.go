@@ -33,13 +33,14 @@ func (c *cluster) phaseOf(t testing.TB, n int, machine string) string {
 	return "unknown"
 }
 
-// awaitVoters waits until exactly the lab's machines are voters.
+// awaitVoters waits until exactly the lab's machines are voters, and can vote. A new voter first copies the registers of the earlier
+// ones, which takes up to a second.
 func (c *cluster) awaitVoters(t testing.TB) {
 	t.Helper()
 	for n := 1; n <= machines; n++ {
 		until(t, fmt.Sprintf("m%d knows of %d voters", n, machines), func() bool {
 			got, err := c.lab.Client(n).Debug(t.Context(), &apiv1.DebugRequest{})
-			return err == nil && got.GetFigures()["voters"] == machines
+			return err == nil && got.GetFigures()["voters"] == machines && got.GetView().GetVoters() == machines
 		})
 	}
 }
