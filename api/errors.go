@@ -185,7 +185,7 @@ var codes = []Code{
 		"is furthest above its reservation. " +
 		"Waits for the disk count if less than a twentieth and 64Mi are left, and they keep reading it again. " +
 		"The flag --no-stall-kill of `peer up` turns that off.",
-		"Set resources.memory, and any resources.reserve.memory, to what the program needs, or reduce the program's memory use."},
+		"Raise resources.memory and any resources.reserve.memory, or reduce the program's memory use."},
 	{OverDiskLimit, "A container was killed because its files outside of mounts took more space than its limit.", "Raise resources.disk, or mount a volume where the program writes."},
 	{PoolExhausted, "A pool has no free address for a service.", "Add a prefix to the pool, or delete a service that uses one of its addresses."},
 	{PortInUse, "Another program on the machine already listens on a host port of the pod.", "Stop that program, or choose another port in spec.containers.*.hostPorts. The pod then starts automatically."},

@@ -30,7 +30,7 @@ func (p *Plan) checkEntrances(others []docker.Container, accepted bool) {
 
 	remedy := ""
 	if len(losses) > 0 {
-		remedy = "Change what is left out above, publish a port, or add a Site with -f. "
+		remedy = "Change the settings listed above, publish a port, or add a Site with -f. "
 	}
 	losses = append(losses, p.strandedTunnels(others)...)
 
