@@ -68,7 +68,7 @@ func podCauses() []cause {
 			name: "out of memory",
 			pod:  podSpec{args: `[--listen=, --allocate, "100000000"]`, memory: "20Mi"},
 			says: `: container on m\d: container app was killed: it used more memory than its limit`,
-			todo: "Set resources.memory", step: "container is retrying on m",
+			todo: "Raise resources.memory", step: "container is retrying on m",
 		}, {
 			name: "command that is not in the image",
 			pod:  podSpec{args: `[]`, image: helloImage + "\n      command: [/bin/nosuch]"},
