@@ -41,10 +41,12 @@ const (
 	Projects = 15
 	// Guest adds the networks that projects share, and the settings that sites take from a proxy's project.
 	Guest = 16
+	// Failover adds the PROXY protocol and the DNS records of sites.
+	Failover = 17
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Guest }
+func Latest() int { return Failover }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
