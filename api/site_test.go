@@ -19,6 +19,7 @@ func fitSite(t *rapid.T, f api.Fields) {
 	f["spec.routes.all.path"], f["spec.canonicalHost"] = api.Str("/"), api.Str("shop.example.com")
 	f["spec.trustedProxies"], f["spec.pool"] = api.List("192.0.2.0/24"), api.Str("lan")
 	f["spec.errorPage.config"], f["lifecycle.maintenance.admit"] = api.Str("pages"), api.List("192.0.2.7")
+	f["spec.healthCheck.enabled"], f["spec.healthCheck.shutdownDelay"] = "true", api.Duration(5e9)
 	delete(f, "spec.internal")
 	places := []string{"spec"}
 	for _, name := range f.Keys("spec.routes") {

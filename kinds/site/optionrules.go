@@ -56,7 +56,7 @@ func siteOptionRules(f api.Fields, add api.Report) {
 		add(fieldPassthrough, "with passthrough, the pods have the certificate; remove tls.secret and tls.acme")
 	}
 	for _, name := range []string{
-		"routes", "trustedProxies", "canonicalHost", "redirects", "maxBody", "auth", "headers", "compress", "https",
+		"routes", "canonicalHost", "redirects", "maxBody", "auth", "headers", "compress", "https",
 		"compressExcept", "rateLimit", "cors", "errorPage",
 	} {
 		if path := "spec." + name; f.Has(path) || len(f.Keys(path)) > 0 {

@@ -51,7 +51,7 @@ func reachRules(f api.Fields, add api.Report) {
 	}
 
 	for _, path := range []string{
-		"spec.hosts", fieldPool, fieldTrustedProxies, fieldPassthrough, "spec.tls.secret", "spec.tls.acme.email",
+		"spec.hosts", fieldPool, fieldTrustedProxies, fieldHealthEnabled, fieldPassthrough, "spec.tls.secret", "spec.tls.acme.email",
 	} {
 		if f.Has(path) && f[path] != "false" {
 			add(path, "an internal site is called by its name, with HTTP; remove this field, or internal")

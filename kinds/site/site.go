@@ -39,7 +39,7 @@ var table = api.Table{
 	}, routeFields("spec", false), []api.Field{
 		{Path: "spec.routes.*.path", Type: api.TypeString, Required: true,
 			Doc: "The route applies to requests whose path begins with these segments. The longest match wins."},
-	}, routeFields("spec.routes.*", true), optionFields(), tlsFields(), errorPageFields, maintenanceFields, []api.Field{
+	}, routeFields("spec.routes.*", true), optionFields(), balancerFields, tlsFields(), errorPageFields, maintenanceFields, []api.Field{
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The site's target."},
 	}),
@@ -52,7 +52,7 @@ var table = api.Table{
 		{Path: "spec.routes.*.split", Doc: "Other deployments or services that receive a part of the route's requests, by name."},
 		{Path: "spec.routes.*.split.*", Key: api.KeyName},
 	}, optionGroups(), tlsGroups(), []api.Group{
-		errorPageGroup, maintenanceGroup,
+		healthCheckGroup, errorPageGroup, maintenanceGroup,
 		{Path: "status", Doc: "The observed state, which loops write."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the site should reach, and its maintenance."},
 	}),
@@ -78,6 +78,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	}
 	siteOptionRules(f, add)
 	reachRules(f, add)
+	balancerRules(f, add)
 	tlsRules(f, add)
 	errorPageRules(f, add)
 	maintenanceRules(f, add)
