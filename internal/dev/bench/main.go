@@ -74,14 +74,16 @@ func parts(objects []int, o versus.Options) []part {
 	}
 }
 
-// outageParts returns a part for each event, so that it can run alone.
-func outageParts(before string) (list []part) {
+// outageParts returns a part for each event, so that it can run alone, and one for quick failovers.
+func outageParts(o versus.Options) (list []part) {
 	for _, e := range outages.Events() {
 		list = append(list, part{"outages/" + e.Name, e.What + " (root)", func(ctx context.Context) ([]report.Row, error) {
-			return outages.Measure(ctx, e, before)
+			return outages.Measure(ctx, e, o.Before)
 		}})
 	}
-	return list
+
+	failover := func(ctx context.Context) ([]report.Row, error) { return outages.Failover(ctx, o.Rounds) }
+	return append(list, part{"outages/failover", "power cuts under pods with grace: 1s (root)", failover})
 }
 
 func main() {
@@ -92,7 +94,7 @@ func main() {
 	sizes := flag.String("objects", "0,10000,100000", "numbers of objects that memory and restart are measured with")
 	profile := flag.String("cpuprofile", "", "write a CPU profile of this process to `FILE`, and of the last peer that it starts to FILE.peer")
 	var o versus.Options
-	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, bystander, growth, pending and sites")
+	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, bystander, growth, pending, sites and outages/failover")
 	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long the parts peers, machines and pending measure the processor at rest")
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
@@ -139,7 +141,7 @@ func run(ctx context.Context, sizes string, o versus.Options, names []string) er
 	if err != nil {
 		return err
 	}
-	all := append(parts(objects, o), outageParts(o.Before)...)
+	all := append(parts(objects, o), outageParts(o)...)
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p part) bool { return p.is(name) }) {
 			return fmt.Errorf("there is no part %q; choose of: %s", name, list(all))

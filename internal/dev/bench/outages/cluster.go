@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -27,6 +28,56 @@ type cluster struct {
 	clients map[int]apiv1connect.StarlingClient
 	// door is the machine that gets the commands and most visitors. Events spare it.
 	door int
+	dir  string // for temporary files
+}
+
+// openCluster starts a lab that has the shop's image. Unless it fails, call close.
+func openCluster(ctx context.Context, cfg Config) (_ *cluster, err error) {
+	c := &cluster{cfg: cfg, door: 1, clients: map[int]apiv1connect.StarlingClient{}}
+	shape := lab.Config{Name: cfg.Lab, Program: cfg.Program, Nodes: len(cfg.Layout.workers()), Disk: 8 << 30}
+	if cfg.Layout == Places {
+		shape.Places = "rented,rented,home,home"
+	}
+	c.lab, err = lab.Open(shape)
+	if err != nil {
+		return nil, err
+	}
+	if c.lab.Exists() {
+		return nil, fmt.Errorf("the lab %s exists; remove it with `peer lab down --name %[1]s`", cfg.Lab)
+	}
+
+	c.dir, err = os.MkdirTemp("", "outages-")
+	if err != nil {
+		return nil, err
+	}
+	if err := c.start(ctx); err != nil {
+		return nil, errors.Join(err, c.close())
+	}
+	return c, nil
+}
+
+func (c *cluster) close() error {
+	return errors.Join(c.lab.Down(context.Background()), os.RemoveAll(c.dir))
+}
+
+func (c *cluster) start(ctx context.Context) error {
+	archive, err := buildImage(ctx, c.dir)
+	if err != nil {
+		return err
+	}
+	if err := c.lab.Up(ctx); err != nil {
+		return err
+	}
+	for n := 1; n <= c.lab.Nodes(); n++ {
+		c.clients[n] = c.lab.Client(n)
+	}
+	return c.peer(ctx, "image", "load", "-f", archive)
+}
+
+func (c *cluster) applyText(ctx context.Context, specs string) error {
+	cmd := c.command(ctx, "apply", "-f", "-")
+	cmd.Stdin = strings.NewReader(specs)
+	return run(cmd)
 }
 
 func run(cmd *exec.Cmd) error {

@@ -3,12 +3,8 @@ package outages
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"slices"
-	"strings"
 
-	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/lab"
 )
 
@@ -38,64 +34,31 @@ type Config struct {
 type Shop struct {
 	cluster
 	spec spec
-	dir  string // for temporary files
 	// solo and db are the machines of these pods before the current event. They differ.
 	solo, db   int
 	generation int64 // of the volume then
 }
 
 // Open starts a lab with the shop. The working directory must be in this module. Unless Open fails, call [Shop.Close].
-func Open(ctx context.Context, cfg Config) (_ *Shop, err error) {
-	s := &Shop{cluster: cluster{cfg: cfg, door: 1, clients: map[int]apiv1connect.StarlingClient{}}}
-	s.spec, err = newSpec(cfg.Layout)
+func Open(ctx context.Context, cfg Config) (*Shop, error) {
+	spec, err := newSpec(cfg.Layout)
+	if err != nil {
+		return nil, err
+	}
+	c, err := openCluster(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 
-	shape := lab.Config{Name: cfg.Lab, Program: cfg.Program, Nodes: len(cfg.Layout.workers()), Disk: 8 << 30}
-	if cfg.Layout == Places {
-		shape.Places = "rented,rented,home,home"
-	}
-	s.lab, err = lab.Open(shape)
-	if err != nil {
-		return nil, err
-	}
-	if s.lab.Exists() {
-		return nil, fmt.Errorf("the lab %s exists; remove it with `peer lab down --name %[1]s`", cfg.Lab)
-	}
-
-	s.dir, err = os.MkdirTemp("", "outages-")
-	if err != nil {
-		return nil, err
-	}
-	if err := s.start(ctx); err != nil {
+	s := &Shop{cluster: *c, spec: spec}
+	if err := s.apply(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
 // Close removes the lab.
-func (s *Shop) Close() error {
-	return errors.Join(s.lab.Down(context.Background()), os.RemoveAll(s.dir))
-}
-
-func (s *Shop) start(ctx context.Context) error {
-	archive, err := buildImage(ctx, s.dir)
-	if err != nil {
-		return err
-	}
-	if err := s.lab.Up(ctx); err != nil {
-		return err
-	}
-	for n := 1; n <= s.lab.Nodes(); n++ {
-		s.clients[n] = s.lab.Client(n)
-	}
-
-	if err := s.peer(ctx, "image", "load", "-f", archive); err != nil {
-		return err
-	}
-	return s.apply(ctx)
-}
+func (s *Shop) Close() error { return s.close() }
 
 // apply applies the spec, and waits for its rollouts.
 func (s *Shop) apply(ctx context.Context) error {
@@ -104,9 +67,7 @@ func (s *Shop) apply(ctx context.Context) error {
 		return err
 	}
 
-	cmd := s.command(ctx, "apply", "-f", "-")
-	cmd.Stdin = strings.NewReader(text)
-	if err := run(cmd); err != nil {
+	if err := s.applyText(ctx, text); err != nil {
 		return err
 	}
 	return s.converge(ctx)

@@ -52,8 +52,9 @@ func (s sample) row() string { return strconv.FormatInt(s.began.UnixNano(), 10) 
 
 // visitors sends the streams.
 type visitors struct {
-	lab     *lab.Lab
-	running sync.WaitGroup
+	lab      *lab.Lab
+	patience time.Duration // of each request
+	running  sync.WaitGroup
 
 	mu      sync.Mutex
 	samples []sample
@@ -100,7 +101,7 @@ func (v *visitors) request(machine int, method, url string) (status int, text st
 		})
 		return conn, err
 	}
-	client := http.Client{Timeout: giveUpAfter, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+	client := http.Client{Timeout: v.patience, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 
 	req, err := http.NewRequest(method, url, nil)
 	if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"log"
@@ -50,6 +51,8 @@ func routes() http.Handler {
 	}
 
 	handle("GET /ready", func(*http.Request) ([]string, error) { return nil, nil })
+	instance := rand.Text()
+	handle("/instance/{request}", func(*http.Request) ([]string, error) { return []string{instance}, nil })
 	handle("GET /{$}", func(*http.Request) ([]string, error) { return nil, callBackend() })
 	handle("GET /orders", func(*http.Request) ([]string, error) { return db.query("select id from orders") })
 	handle("POST /orders/{id}", func(r *http.Request) ([]string, error) {
