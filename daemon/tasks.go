@@ -80,7 +80,12 @@ func (d *Daemon) podTasks() []Task {
 		Core: d.core, Runtime: d.runtime, Data: datadir.Of(d.cfg.Namespace), Volumes: d.volumes, Network: d.network,
 		Shares: d.shares, Scanned: &d.scanned, Log: log,
 	}
-	collector := images.NewCollector(images.CollectorConfig{Store: stored, Needed: d.pods.NeededImages, Log: log})
+	collector := images.NewCollector(images.CollectorConfig{
+		Store: stored, Needed: images.WithStandby(d.pods.NeededImages, d.puller.StandbyImages), Log: log,
+	})
+	standby := images.NewStandby(images.StandbyConfig{
+		Store: images.Store{Images: stored, Puller: &d.puller, Needed: d.pods.NeededImagesExcept}, Wanted: d.puller.StandbyImages, Log: log,
+	})
 	replicator := images.NewReplicator(images.ReplicatorConfig{
 		Store: stored, Needed: d.pods.NeededImages, Members: d.mesh.ImageMembers, Log: log,
 	})
@@ -90,6 +95,7 @@ func (d *Daemon) podTasks() []Task {
 		named("runtime", d.pressure.Run),
 		named("images", collector.Run),
 		named("copies of images", replicator.Run),
+		named("images for failovers", standby.Run),
 		named("settings", settings.Watcher{Core: d.core, List: []settings.Setting{d.puller.Setting(), shippingSetting(d.shipper)}}.Run),
 		named("log shipping", d.shipper.Run),
 		named("volumes", d.volumes.Run),

@@ -25,7 +25,7 @@ func TestLossPlanComesTrue(t *testing.T) {
 	specs := func(require string) string {
 		front := `{kind: Pod, name: front, spec: {grace: 2s, require: {` + require + `}, containers: {app: {image: "` + helloImage + `",
   args: ` + serve + `, env: {WORD: "${secret/word:key}"}, ports: {http: 8080}, hostPorts: {http: 18080}}}}}` + "\n"
-		return join(front, podSpec{name: "rare", image: rareImage, args: serve, require: require}.String())
+		return join(front, podSpec{name: "rare", image: rareImage, args: serve, grace: "10s", require: require}.String())
 	}
 	c.whole(t)
 	check(t, c.lab.Stop(3)) // a minute after its start, a peer copies the images that only it has

@@ -14,7 +14,7 @@ import (
 // prefetchRetry is the backoff of a prefetch, like that of a pod's own pull.
 var prefetchRetry = lifecycle.Retry{Base: time.Second, Max: 10 * time.Minute}
 
-// prefetcher gets the images of pods whose volumes are about to move here. A move is retried every few seconds, so
+// prefetcher gets the images of pods that may move here. A move is retried every few seconds, so
 // the prefetcher repeats its last failure until its own backoff is over.
 type prefetcher struct {
 	mu     sync.Mutex

@@ -68,7 +68,7 @@ func (p *Puller) retryPulls(ctx context.Context, selected func(ref string) bool)
 	}
 }
 
-// Prefetch gets the image of a pod whose volume is about to move here.
+// Prefetch gets the image of a pod that may move here.
 func (p *Puller) Prefetch(ctx context.Context, images host.Images, ref string) error {
 	return p.prefetch.pull(ctx, images, ref)
 }

@@ -36,11 +36,20 @@ func (p *Pods) LookAtNetwork(ctx context.Context, podID string) {
 
 // NeededImages returns the images that the pods placed here need, and the workloads anywhere.
 func (p *Pods) NeededImages(ctx context.Context) (imagestore.Needed, error) {
+	return p.NeededImagesExcept(ctx, nil)
+}
+
+// NeededImagesExcept is like NeededImages, but only the pods placed here keep some digests.
+func (p *Pods) NeededImagesExcept(ctx context.Context, spare []string) (imagestore.Needed, error) {
+	isSpare := func(digest string) bool { return slices.Contains(spare, digest) }
 	n := imagestore.Needed{Refs: map[string][]string{}}
 	err := p.Core.Query(ctx, func(c *peer.Core) {
 		workloads := slices.DeleteFunc(c.Existing(), func(key api.Key) bool { return c.Catalog().Table(key.Kind).Children == "" })
-		for _, key := range append(workloads, c.Placed()...) {
+		for i, key := range append(workloads, c.Placed()...) {
 			r := c.Roots(key)
+			if i < len(workloads) {
+				r.Digests = slices.DeleteFunc(r.Digests, isSpare)
+			}
 			n.Digests = append(n.Digests, r.Digests...)
 			for _, ref := range r.Images {
 				n.Refs[ref] = append(n.Refs[ref], key.String())

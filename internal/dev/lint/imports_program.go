@@ -35,8 +35,8 @@ func daemonPartRules() []Rule {
 			"upgrade", "vault", "volumes",
 		}},
 		{Of: "daemon/internal/images", Own: []string{
-			"api", "daemon/internal/pressure", "daemon/internal/settings", "host", "kinds/config", "kinds/secret", "lifecycle",
-			"oci/imagestore", "peer", "peer/engine",
+			"api", "daemon/internal/pressure", "daemon/internal/settings", "host", "internal/spec/lookup", "kinds/config", "kinds/pod",
+			"kinds/secret", "kinds/volume", "lifecycle", "oci/imagestore", "peer", "peer/engine", "sched",
 		}},
 		{Of: "daemon/internal/inventory", Libraries: system, Own: []string{
 			"api", "daemon/internal/pressure", "gossip", "host", "internal/machine/devices", "internal/machine/memory", "netstack/linux",

@@ -1,0 +1,127 @@
+package images
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"starling.dev/starling/daemon/internal/pressure"
+	"starling.dev/starling/internal/base/wake"
+)
+
+const gib = 1 << 30
+
+// standbyMachine has a disk of 100 GiB, which is short below 4. Each image takes 3 GiB, and arrives in a minute.
+type standbyMachine struct {
+	mu                     sync.Mutex
+	wanted, held, arriving []string
+	free                   uint64 // without the images
+	running, fetched       int
+}
+
+func startStandby(t *testing.T, free uint64, wanted ...string) *standbyMachine {
+	m := &standbyMachine{free: free, wanted: wanted}
+	list := func(context.Context) (refs []string, _ error) {
+		m.locked(func() { refs = slices.Clone(m.wanted) })
+		return refs, nil
+	}
+	go func() {
+		_ = NewStandby(StandbyConfig{Store: m, Wanted: list, Log: slog.New(slog.DiscardHandler)}).Run(t.Context()) // it never fails
+	}()
+	return m
+}
+
+func (m *standbyMachine) locked(do func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	do()
+}
+
+func (m *standbyMachine) Fetch(ctx context.Context, ref string) error {
+	isHeld := false
+	m.locked(func() { isHeld = slices.Contains(m.held, ref) })
+	if isHeld {
+		return nil
+	}
+
+	m.locked(func() { m.running++ })
+	defer m.locked(func() { m.running-- })
+	if wake.After(ctx, time.Minute) {
+		m.locked(func() { m.held, m.fetched = append(m.held, ref), m.fetched+1 })
+	}
+	return ctx.Err()
+}
+
+func (m *standbyMachine) Arriving() (refs []string) {
+	m.locked(func() { refs = m.arriving })
+	return refs
+}
+
+func (m *standbyMachine) Room(context.Context) (room pressure.Room, _ error) {
+	m.locked(func() { room = pressure.Room{Size: 100 * gib, Free: m.free - uint64(len(m.held))*3*gib} })
+	return room, nil
+}
+
+func (m *standbyMachine) Evict(_ context.Context, digests []string) error {
+	m.locked(func() {
+		m.held = slices.DeleteFunc(m.held, func(ref string) bool { return slices.Contains(digests, ref[len("app@"):]) })
+	})
+	return nil
+}
+
+// after checks the number of complete fetches, and the images, after some virtual time.
+func (m *standbyMachine) after(t *testing.T, d time.Duration, fetched int, held ...string) {
+	t.Helper()
+	<-time.After(d)
+	m.locked(func() {
+		if m.fetched != fetched || !slices.Equal(m.held, held) {
+			t.Errorf("got %v in %d fetches, want %v in %d", m.held, m.fetched, held, fetched)
+		}
+	})
+}
+
+func TestAStandbyFollowsARollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := startStandby(t, 50*gib, "app@1")
+		m.after(t, time.Hour, 1, "app@1")
+
+		m.locked(func() { m.wanted = []string{"app@2"} })
+		m.after(t, 2*time.Minute, 2, "app@1", "app@2")
+	})
+}
+
+func TestAStandbyGivesWayToThePullOfAPod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := startStandby(t, 50*gib, "app@1")
+		m.after(t, 30*time.Second, 0)
+
+		m.locked(func() { m.arriving = []string{"other:1"} })
+		m.after(t, 2*yieldLook, 0)
+		m.locked(func() {
+			if m.running > 0 {
+				t.Error("the fetch goes on beside the pull")
+			}
+		})
+		m.after(t, time.Hour, 0)
+
+		m.locked(func() { m.arriving = nil })
+		m.after(t, 2*time.Minute, 1, "app@1")
+	})
+}
+
+func TestAnImageThatFillsTheDiskIsFetchedAgainOnlyWithMoreRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := startStandby(t, 6*gib, "app@1")
+		m.after(t, 3*time.Hour, 1)
+
+		m.locked(func() { m.free = 20 * gib })
+		m.after(t, 2*time.Minute, 2, "app@1")
+
+		m.locked(func() { m.free = 5 * gib })
+		m.after(t, 2*standbyRound, 2)
+	})
+}

@@ -1,0 +1,35 @@
+package images
+
+import (
+	"context"
+
+	"starling.dev/starling/daemon/internal/pressure"
+	"starling.dev/starling/oci/imagestore"
+)
+
+// Store implements [StandbyStore] with containerd.
+type Store struct {
+	Images *imagestore.Store
+	Puller *Puller
+	// Needed returns the needed images, where workloads on other machines don't keep some digests.
+	Needed func(ctx context.Context, spare []string) (imagestore.Needed, error)
+}
+
+// Fetch implements [StandbyStore].
+func (s Store) Fetch(ctx context.Context, ref string) error {
+	return s.Puller.Prefetch(ctx, s.Images, ref)
+}
+
+// Arriving implements [StandbyStore].
+func (s Store) Arriving() []string { return imagestore.Arriving(s.Images) }
+
+// Room implements [StandbyStore].
+func (s Store) Room(ctx context.Context) (pressure.Room, error) {
+	return pressure.ImageRoom(ctx, s.Images)
+}
+
+// Evict implements [StandbyStore].
+func (s Store) Evict(ctx context.Context, digests []string) error {
+	_, err := s.Images.Collect(ctx, func(ctx context.Context) (imagestore.Needed, error) { return s.Needed(ctx, digests) }, 0)
+	return err
+}
