@@ -38,12 +38,18 @@ func (d *Daemon) Run(ctx context.Context) error {
 			return
 		}
 
+		// First, since a wait after the stop of the pods would delay their replacement.
+		began := time.Now()
+		leaving, cancel := context.WithTimeout(running, podsLimit()/10)
+		defer cancel()
+		d.follower.LeaveBalancers(leaving)
+
 		endSupervision()
 		supervisors.Wait()
 		shutdown.Sequence{
 			Core: d.core, Report: d.facts.Shutdown.Store, Retain: d.follower.Retain, StopPods: d.stopPods,
 			AwaitRequests: d.follower.Requests.AwaitAllHere, Log: d.cfg.Logger,
-		}.Run(running, podsLimit())
+		}.Run(running, podsLimit()-time.Since(began))
 	})()
 
 	err := group.Wait()

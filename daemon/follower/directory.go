@@ -32,6 +32,7 @@ func (f *Follower) subscribe() {
 		return keys
 	}}
 	pageSites, pageConfigs := f.errorPages.subscribe()
+	failoverPods, failoverVolumes := f.failovers.subscribe()
 	f.subscriptions = []*subscription{
 		f.pods,
 		f.services("Service", servicekind.Entry),
@@ -46,6 +47,7 @@ func (f *Follower) subscribe() {
 		keep("Secret", f.secrets, func(o *lifecycle.Object) map[string]string { return o.Fields.Map(secret.Values) }),
 		f.siteFilter.apply(keep("Site", f.served, siteEntry)),
 		pageSites, pageConfigs,
+		failoverPods, failoverVolumes,
 	}
 }
 

@@ -54,6 +54,8 @@ type Follower struct {
 	secrets       map[api.Key]map[string]string // references, by the names of the values
 	served        map[api.Key]site.Site
 	errorPages    errorPages
+	healthCheck   healthCheck
+	failovers     quickFailovers
 	siteFilter    namespaceFilter // keeps the sites out of served whose certificates this machine may not have
 	inStep        bool            // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -13,6 +14,9 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/site"
 )
+
+// defaultShutdownDelay covers three failed checks that are 5 s apart.
+const defaultShutdownDelay = 15 * time.Second
 
 // siteEntry converts a site to the form that the process serves, but without its error page and the values of secrets. The Roots of a
 // route hold the name of their secret.
@@ -26,7 +30,10 @@ func siteEntry(o *lifecycle.Object) site.Site {
 			Default: f.Bool("spec.tls.default"), Passthrough: f.Bool("spec.tls.passthrough"),
 		},
 
-		Maintenance: sitekind.MaintenanceOf(f),
+		Maintenance: sitekind.MaintenanceOf(f), ProxyProtocol: f.Bool("spec.proxyProtocol"), HealthCheck: f.Bool("spec.healthCheck.enabled"),
+	}
+	if e.HealthCheck {
+		e.ShutdownDelay = cmp.Or(f.Duration("spec.healthCheck.shutdownDelay"), defaultShutdownDelay)
 	}
 	for _, r := range sitekind.Routes(f) {
 		route := site.Route{

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/netstack"
@@ -104,6 +105,7 @@ func (f *Follower) sitesLocked() []site.Site {
 func (f *Follower) serveSites() error {
 	mesh := meshOf(f)
 	now := site.State{Sites: f.sitesLocked(), Callers: mesh.callers(f.cfg.Self, f.cfg.Own), Stale: !f.synced && !f.begun.over()}
+	now.OutOfService = f.healthCheck.update(isDrained(f.machine(f.cfg.Self)), time.Now())
 	needsPeer := f.cfg.TunnelsInPeer != nil && f.cfg.TunnelsInPeer()
 	known := map[servicePort]bool{}
 	for _, s := range now.Sites {
@@ -117,6 +119,8 @@ func (f *Follower) serveSites() error {
 			if needsPeer {
 				pods.Traits.Local = nil // without the peer, they may be the only reachable pods
 			}
+			behind, _ := f.directory.Named(p.Namespace, p.Name)
+			pods.Traits.FailsOverSoon = f.failovers.any(behind)
 			mesh.describe(&pods)
 			now.Pods = append(now.Pods, pods)
 		}

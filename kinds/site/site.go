@@ -32,7 +32,9 @@ var table = api.Table{
 		"compress, headers.response. A request's headers may have 32Ki. A machine serves 2,048 requests over 4,096 " +
 		"connections at a time; beyond that, it ends those of the client with the most. While pods restart, it holds up to 1,024 " +
 		"requests, and HTTP/2 bodies of large or unknown length on up to 128 connections. One site gets at most half of the places " +
-		"that others leave free, and one namespace two thirds.",
+		"that others leave free, and one namespace two thirds. Requests also wait for the replacement of a pod whose machine is lost, " +
+		"if its grace, or that of all its volumes, is below 9s. With protocol http2, such a pod gets a new connection after 50ms without " +
+		"a response.",
 	Fields: slices.Concat([]api.Field{
 		{Path: "spec.hosts", Type: api.TypeStrings, Spell: spellHost,
 			Doc: "The site's host names, as in [shop.example.com, \"*.shop.example.com\"]. By default, all hosts that no other site names."},

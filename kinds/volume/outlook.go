@@ -80,3 +80,6 @@ func whyNoFailover(g *group) string {
 	}
 	return "its pods could not follow: " + g.whyPodsCannotFollow()
 }
+
+// Grace returns how long the volume's home may be silent before a failover begins.
+func (s State) Grace() time.Duration { return s.grace() }

@@ -21,10 +21,11 @@ type attempt struct {
 
 	// The mutex of [attempts] guards the fields below.
 
-	// abort ends the wait for the response. It is nil if the request can't be repeated, or the response has begun.
+	// abort ends the wait for the response. It is nil without a retry, once an unsafe request has its connection, and once the
+	// response has begun.
 	abort   context.CancelFunc
 	aborted bool
-	// doubted says that the pod's machine was in doubt when the pod was last seen in its service.
+	// doubted says that the pod's machine was in doubt when the pod was last seen in its service. It stays as it is after commit.
 	doubted bool
 	// ended is closed at the attempt's end. It is nil until a drain waits for that.
 	ended chan struct{}
@@ -64,7 +65,7 @@ func (as *attempts) end(a *attempt) {
 	}
 }
 
-// abortIf aborts the selected ones of the attempts that can be repeated. It holds the mutex while it calls selected.
+// abortIf aborts the selected ones of the attempts that another can replace. It holds the mutex while it calls selected.
 func (as *attempts) abortIf(selected func(*attempt) bool) {
 	as.mu.Lock()
 	defer as.mu.Unlock()

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -28,12 +29,14 @@ func senderOf(remote string) netip.Addr { return lobby.AddressOf(remote).Unmap()
 const maxProxies = 8
 
 // originOf follows X-Forwarded-For from its end for as long as the senders are trusted. Anyone can have written the rest.
-func originOf(r *http.Request, sender netip.Addr, trusted routing.Ranges) origin {
-	o := origin{client: sender, scheme: "http"}
+// A sender with a PROXY header passes the visitor's bytes on as they are, so only the address in that header can be trusted.
+func originOf(r *http.Request, sender netip.Addr, header proxyHeader, trusted routing.Ranges) origin {
+	o := origin{client: cmp.Or(header.visitor, sender), scheme: "http"}
 	if r.TLS != nil {
 		o.scheme = "https"
 	}
-	if !trusted.Contains(o.client) {
+	unnamed := header.present && !header.visitor.IsValid()
+	if unnamed || !trusted.Contains(o.client) {
 		return o
 	}
 

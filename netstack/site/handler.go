@@ -27,6 +27,8 @@ type handler struct {
 	accesses traffic.AccessLog
 	// leaving makes each answer the last one of its connection.
 	leaving atomic.Bool
+	// outOfService is [State.OutOfService].
+	outOfService atomic.Bool
 
 	pods
 }
@@ -45,13 +47,18 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "starling: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	if h.leaving.Load() && r.Header.Get("Upgrade") == "" {
-		w.Header().Set("Connection", "close")
+	if h.leaving.Load() {
+		askToReconnect(w, r)
 	}
 
 	host, sender := hostOf(r), senderOf(r.RemoteAddr)
 	if strings.Contains(host, ":") && !isIPv6(host) {
 		http.Error(w, "starling: the host is invalid", http.StatusBadRequest) // a pod may read it as another site's
+		return
+	}
+
+	if h.table.Load().isHealthCheck(host, r.URL.Path) {
+		h.serveHealth(w)
 		return
 	}
 
@@ -62,13 +69,30 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	from := originOf(r, sender, s.TrustedProxies)
+	if s.HealthCheck && h.outOfService.Load() {
+		askToReconnect(w, r) // a balancer moves no open connection
+	}
+
+	header := proxyHeaderOf(connOf(r.Context()))
+	if !s.accepts(header, sender) {
+		http.Error(w, "starling: "+errUntrustedHeader.Error(), http.StatusBadRequest)
+		return
+	}
+
+	from := originOf(r, sender, header, s.TrustedProxies)
 	from.caller = caller
 	out := newLogged(w, r, host, from)
 	defer func() { h.accesses.Add(s.Key, 0, out.end()) }()
 
 	if !s.TLS.challenge(out, r) && !s.sendElsewhere(out, r, host, from.scheme) {
 		h.serveSite(out, r, s, from)
+	}
+}
+
+// askToReconnect makes a response the last one of its connection.
+func askToReconnect(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Upgrade") == "" {
+		w.Header().Set("Connection", "close")
 	}
 }
 

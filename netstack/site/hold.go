@@ -18,6 +18,9 @@ import (
 // The news of a restart's stop may come late, or only after it: members and earlier releases don't announce that of a move. So a request
 // also waits if a pod refuses it that is about to restart.
 //
+// Pods that fail over soon get their hold as soon as their machine is in doubt. Each request still tries them first, since only the peer
+// may be gone. The doubt takes a moment too, so a request keeps dialing the last of them if nothing answers there.
+//
 // A start begins no hold. But a client may learn of the first ready pod before this process does, so a request waits for that news.
 
 const (
@@ -27,6 +30,8 @@ const (
 	maxHeld = maxRequests / 2
 	// noticeTime is how much later than the kernel's routes this process may learn of a failover.
 	noticeTime = time.Second
+	// doubtTime is how long after the first failed dial a lost machine is in doubt at the latest. The peer's probes take 2.5 s.
+	doubtTime = 3 * time.Second
 	// readyLag is how much later than a client of the API this process may learn of a ready pod. The peer passes changes on
 	// in steps that are 50 ms apart, and a busy machine takes longer.
 	readyLag = 500 * time.Millisecond
@@ -47,7 +52,7 @@ type search struct {
 	// changed is closed if the pods have changed since the last choice.
 	changed <-chan struct{}
 
-	// noticeBy is until when the request waits for the hold of a failover to begin. It is zero until it has failed at a pod in doubt.
+	// noticeBy is until when the request waits for the hold of a failover to begin. It is zero until it has failed at a pod that may be lost.
 	noticeBy time.Time
 	// deadline ends all waits of the request. It is zero until the first failure or wait.
 	deadline time.Time
@@ -103,17 +108,29 @@ func (s *search) begin(to choice) {
 func (s *search) excuse(to choice, err error) bool {
 	now := time.Now()
 	s.deadline = cmp.Or(s.deadline, now.Add(holdTime))
-	if to.traits.Doubted {
+	mayBeLost := s.precedesDoubt(to, err, now)
+	if to.traits.Doubted || mayBeLost {
 		s.noticeBy = now.Add(noticeTime)
 	}
 
-	isBetweenPods := to.traits.Restarting || now.Before(to.traits.heldUntil)
+	isBetweenPods := mayBeLost || to.traits.Restarting || now.Before(to.traits.heldUntil)
 	s.excused = isBetweenPods && forward.Unsent(err) && now.Before(s.deadline)
 	if s.excused {
 		s.left++
 	}
 	return s.excused
 }
+
+// precedesDoubt reports whether an attempt may have failed for the loss of the last pod's machine, which would soon begin a hold.
+func (s *search) precedesDoubt(to choice, err error, now time.Time) bool {
+	if !to.traits.FailsOverSoon || to.traits.Doubted || causeOf(nil, err, false) != CauseUnreachable {
+		return false
+	}
+	return now.Sub(s.firstWait()) < doubtTime && !s.pods.hasOther(s.visit, s.tried)
+}
+
+// firstWait returns the time of the request's first failure or wait.
+func (s *search) firstWait() time.Time { return s.deadline.Add(-holdTime) }
 
 // await waits during a hold, and reports whether there is a pod to try then.
 func (s *search) await(ctx context.Context) bool {
@@ -158,8 +175,7 @@ func (s *search) patience() time.Duration {
 		case traits.Restarting && s.excused:
 			longest = holdTime
 		case traits.starting:
-			firstWait := s.deadline.Add(-holdTime)
-			longest = max(longest, time.Until(firstWait.Add(readyLag)))
+			longest = max(longest, time.Until(s.firstWait().Add(readyLag)))
 		default:
 			longest = max(longest, time.Until(traits.heldUntil))
 		}

@@ -14,16 +14,17 @@ const orphanTime = 10 * time.Second
 type index map[servicePort]Pods
 
 // next returns the index of the following state. It begins a hold for each service whose last pods have left while they were in
-// doubt, or for a restart. A stop ends the hold.
+// doubt, or for a restart. If they fail over soon, one also begins with the doubt. A stop ends the hold.
 func (old index) next(s State, now time.Time) index {
 	next := index{}
 	for _, p := range s.Pods {
 		key := servicePort{p.Service, p.Port}
 		was, known := old[key]
 		lostLast := len(was.At) > 0 && len(p.At) == 0
+		doubtBegins := p.Traits.Doubted && !was.Traits.Doubted
 		switch {
 		case p.Traits.Stopped:
-		case lostLast && (was.Traits.Doubted || p.Traits.Restarting):
+		case lostLast && (was.Traits.Doubted || p.Traits.Restarting), doubtBegins && p.Traits.FailsOverSoon:
 			p.Traits.heldUntil = now.Add(holdTime)
 		default:
 			p.Traits.heldUntil = was.Traits.heldUntil

@@ -86,7 +86,12 @@ func (h *handler) passThrough(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		return nil, nil
 	}
 
-	v := visit{site: s.Key, route: &s.Routes[0], client: senderOf(c.RemoteAddr().String())}
+	sender, header := senderOf(c.RemoteAddr().String()), proxyHeaderOf(c)
+	if !s.accepts(header, sender) {
+		return nil, errUntrustedHeader
+	}
+
+	v := visit{site: s.Key, route: &s.Routes[0], client: cmp.Or(header.visitor, sender)}
 	if o := v.route.Options; o != nil && len(o.Allow) > 0 && !o.Allow.Contains(v.client) {
 		return nil, errors.New("the client's address has no access")
 	}

@@ -146,7 +146,7 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 			repeatable: s.left > 0 && forward.Repeatable(r),
 		}
 		trial := p.breakers.admit(v.key(), to.pod, a.began)
-		answer, err := p.send(w, r, a, to, s.changed)
+		answer, err := p.send(w, r, a, to, &s)
 		if err == nil || !s.excuse(to, err) {
 			p.record(v, to.pod, r, answer, err, a.began)
 		}
@@ -170,28 +170,36 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 	}
 }
 
-// send begins an attempt, and returns when the response begins. changed is closed if the pods have changed since the choice.
-func (p *pods) send(w http.ResponseWriter, r *http.Request, a *attempt, to choice, changed <-chan struct{}) (*forward.Response, error) {
-	if a.repeatable {
+// send begins an attempt, and returns when the response begins. With a retry left, it can be aborted until then. A request that
+// can't be repeated can be aborted only until it has a connection.
+func (p *pods) send(w http.ResponseWriter, r *http.Request, a *attempt, to choice, s *search) (*forward.Response, error) {
+	if s.left > 0 {
 		var ctx context.Context
 		ctx, a.abort = context.WithCancel(r.Context()) // the end of the request releases it
+		if !a.repeatable {
+			ctx = forward.BeforeSending(ctx, func() { p.attempts.commit(a) })
+		}
 		r = r.WithContext(ctx)
 	}
 	p.attempts.begin(a)
 	select {
-	case <-changed:
+	case <-s.changed:
 		p.attempts.abortIf(func(open *attempt) bool { return open == a && failover{p}.isStranded(a) })
 	default:
 	}
 
 	answer, err := p.client.Send(w, r, backendOf(a.visit, to), a.visit.route.Timeout)
-	if p.attempts.commit(a) {
-		return answer, err
-	}
-	if err == nil {
+	aborted := !p.attempts.commit(a)
+	switch {
+	case aborted && !a.repeatable:
+		return nil, errors.Join(errDoubted, forward.ErrUnsent)
+	case aborted && err == nil:
 		answer.Discard()
+		return nil, errDoubted
+	case aborted, a.repeatable && a.doubted && to.traits.FailsOverSoon && errors.Is(err, forward.ErrTimeout):
+		return nil, errDoubted
 	}
-	return nil, errDoubted
+	return answer, err
 }
 
 // hasOther reports whether a pod is left to try, apart from the fallback.
@@ -202,7 +210,7 @@ func (p *pods) hasOther(v visit, tried []netip.AddrPort) bool {
 
 func backendOf(v visit, to choice) forward.Backend {
 	r := v.route
-	b := forward.Backend{Address: to.pod, HTTP2: r.HTTP2, TLS: r.PodTLS, DialTimeout: dialTimeout}
+	b := forward.Backend{Address: to.pod, HTTP2: r.HTTP2, TLS: r.PodTLS, DialTimeout: dialTimeout, Wary: r.HTTP2 && to.traits.FailsOverSoon}
 	if v.caller != nil {
 		// A second address is for clients with an IPv4 alias, and the source has none.
 		b.Source, b.Address = v.caller.Source, netip.AddrPortFrom(cmp.Or(to.traits.First[to.pod.Addr()], to.pod.Addr()), to.pod.Port())

@@ -98,6 +98,7 @@ func (s *Server) obey(ctx context.Context, orders *json.Decoder, pods *atomic.Po
 		}
 
 		s.handler.callers.Store(newCallers(o.Callers))
+		s.handler.outOfService.Store(o.OutOfService)
 		pods.Store(new(pods.Load().next(o.State, time.Now())))
 		s.Set(o.Sites)
 		drains.set(ctx, o.Drains)

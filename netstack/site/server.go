@@ -229,10 +229,10 @@ func (s *Server) serve(ctx context.Context) error {
 	g, serving := errgroup.WithContext(ctx)
 	serving, stop := context.WithCancel(serving)
 	if ports[0] != nil {
-		g.Go(func() error { return ignoreClosed(server.Serve(s.conns.Listen(translatedListener{ports[0]}))) })
+		g.Go(func() error { return ignoreClosed(server.Serve(s.accept(ports[0]))) })
 	}
 	if ports[1] != nil {
-		secure := recordingListener{s.conns.Listen(translatedListener{ports[1]}), &s.handler.table}
+		secure := recordingListener{s.accept(ports[1]), &s.handler.table}
 		g.Go(func() error { return ignoreClosed(server.ServeTLS(secure, "", "")) })
 	}
 	if taken, ok := errors.AsType[*portError](missing); ok && !s.confined {
@@ -255,6 +255,11 @@ func (s *Server) serve(ctx context.Context) error {
 		server.Close() // for connections that never end by themselves
 	}
 	return err
+}
+
+// accept wraps a port. A connection has its place before its PROXY header is read, so the limits bound slow senders too.
+func (s *Server) accept(port net.Listener) net.Listener {
+	return proxiedListener{s.conns.Listen(translatedListener{port}), &s.handler.table}
 }
 
 func (s *Server) newHTTPServer() *http.Server {

@@ -17,6 +17,8 @@ type State struct {
 	Callers []Caller `json:",omitempty"`
 	// Stale says that the peer has just started, and does not know yet whether the cluster has replaced this machine's pods.
 	Stale bool `json:",omitempty"`
+	// OutOfService makes the health check fail, since the machine is drained or shuts down.
+	OutOfService bool `json:",omitempty"`
 }
 
 // Pods lists the addresses at which the pods of a service accept connections for one of its ports.
@@ -45,6 +47,8 @@ type Traits struct {
 	Fallback []netip.AddrPort `json:",omitempty"`
 	// Doubted says that the machines of all pods may be lost. Fallback is empty then.
 	Doubted bool `json:",omitempty"`
+	// FailsOverSoon says that a pod is replaced within a hold if its machine is lost.
+	FailsOverSoon bool `json:",omitempty"`
 	// Restarting says that a pod restarts or moves for a planned reason, or is about to, and that no up-to-date one is ready.
 	Restarting bool `json:",omitempty"`
 	// Stopped says that no pod should become ready.

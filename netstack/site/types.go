@@ -21,6 +21,11 @@ type Site struct {
 	Internal bool `json:",omitempty"`
 	// TrustedProxies lists the senders whose X-Forwarded-For and X-Forwarded-Proto are believed.
 	TrustedProxies routing.Ranges `json:",omitempty"`
+	// ProxyProtocol lets them name the visitor in a header of the PROXY protocol.
+	ProxyProtocol bool `json:",omitempty"`
+	// HealthCheck makes the machine answer the checks of a load balancer, which needs ShutdownDelay to notice a failing one.
+	HealthCheck   bool          `json:",omitempty"`
+	ShutdownDelay time.Duration `json:",omitempty"`
 	// CanonicalHost is the host to which the others redirect, or "".
 	CanonicalHost string `json:",omitempty"`
 	// ErrorPage is nil if the site's own failures are plain text.
@@ -89,6 +94,9 @@ type table struct {
 	// fallback has the default certificate, or else is the first site with any. It is nil if there is none.
 	fallback      *Site
 	passesThrough bool // some site does
+	checksHealth  bool // some site has a health check
+	// balancers lists the senders from which some site accepts the PROXY protocol.
+	balancers routing.Ranges
 }
 
 // newTable returns a table of the sites. If two sites name the same host, the one with the smaller
@@ -115,6 +123,10 @@ func newTable(sites []Site) *table {
 			t.fallback = &s
 		}
 		t.passesThrough = t.passesThrough || s.TLS.Passthrough
+		t.checksHealth = t.checksHealth || s.HealthCheck
+		if s.ProxyProtocol {
+			t.balancers = append(t.balancers, s.TrustedProxies...)
+		}
 	}
 	return t
 }

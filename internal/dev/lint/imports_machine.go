@@ -35,7 +35,7 @@ func networkRules() []Rule {
 		{Of: "netstack/linux/firewall", Libraries: slices.Concat(system, []string{"github.com/google/nftables"}), Own: []string{
 			"netstack", "netstack/linux/internal/dump", "netstack/linux/nft",
 		}},
-		{Of: "netstack/site", Libraries: []string{"golang.org/x/sync/errgroup"}, Own: []string{
+		{Of: "netstack/site", Libraries: []string{"github.com/pires/go-proxyproto", "golang.org/x/sync/errgroup"}, Own: []string{
 			"api", "internal/spec/routing", "internal/telemetry/traffic", "netstack", "netstack/clat", "netstack/site/internal/filter",
 			"netstack/site/internal/forward",
 		}},

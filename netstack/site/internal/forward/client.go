@@ -20,6 +20,8 @@ var (
 	ErrTimeout = errors.New("the response did not begin in time")
 	// ErrClient marks a failure that says nothing about the backend.
 	ErrClient = errors.New("the client's body is invalid or late, or it left before the backend was reached")
+	// ErrUnsent means that the request was canceled before any of it was sent.
+	ErrUnsent = errors.New("the request was not sent")
 	// ErrHandshake means that the TLS handshake failed, so the backend has not seen the request.
 	ErrHandshake = errors.New("the TLS handshake failed")
 )
@@ -35,6 +37,9 @@ type Backend struct {
 	HTTP2       bool
 	TLS         TLS
 	DialTimeout time.Duration // 0 leaves the limit to the kernel
+	// Wary keeps requests off connections of HTTP/2 that were not heard from for freshTime. That costs handshakes. But if the backend's
+	// machine is lost, a request fails unsent, and its repetition does not queue behind the kernel's retransmissions.
+	Wary bool
 }
 
 // TLS configures the encryption of connections to a backend. The zero value is none.
@@ -128,7 +133,15 @@ func (c *Client) Send(w http.ResponseWriter, r *http.Request, to Backend, timeou
 // Unsent reports whether a request failed before any of it reached the backend. Its body is then unread.
 func Unsent(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return (ok && op.Op == "dial") || errors.Is(err, ErrHandshake)
+	return (ok && op.Op == "dial") || errors.Is(err, ErrHandshake) || errors.Is(err, ErrUnsent)
+}
+
+type beforeSendingKey struct{}
+
+// BeforeSending returns a context whose request calls a function when it has a connection. If the context has ended by the time that
+// the function returns, nothing of the request is sent, and its body is unread.
+func BeforeSending(ctx context.Context, call func()) context.Context {
+	return context.WithValue(ctx, beforeSendingKey{}, call)
 }
 
 // exchange is one request to one backend.
@@ -138,6 +151,14 @@ type exchange struct {
 	upload    *upload // nil without a body
 	watchdog  watchdog
 	connected bool
+}
+
+// connect notes that the exchange has its connection.
+func (e *exchange) connect() {
+	e.connected = true
+	if call, ok := e.r.Context().Value(beforeSendingKey{}).(func()); ok {
+		call()
+	}
 }
 
 // explain marks the failure of an exchange as a timeout, or as the client's fault.

@@ -64,7 +64,14 @@ type stream1 struct {
 }
 
 func (e *exchange) sendOn(p *pool, c *conn) (*Response, error) {
-	e.connected, c.allowed = true, maxHeader
+	c.allowed = maxHeader
+	e.connect()
+	if err := e.r.Context().Err(); err != nil {
+		c.close()
+		e.connected = false
+		return nil, errors.Join(ErrUnsent, err)
+	}
+
 	e.watchdog.start(c.close)
 	s := &stream1{pool: p, conn: c, release: context.AfterFunc(e.r.Context(), c.close), private: logsConnectionIn(e.r.Header)}
 

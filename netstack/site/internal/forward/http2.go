@@ -3,29 +3,14 @@ package forward
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
 	"net/url"
 	"strings"
 	"sync"
+	"time"
 )
-
-func newTransport(b Backend) *http.Transport {
-	protocols := new(http.Protocols)
-	protocols.SetUnencryptedHTTP2(true) // to the transport, a connection with TLS is like any other
-	return &http.Transport{
-		Protocols: protocols, DisableCompression: true, IdleConnTimeout: idleTime, MaxResponseHeaderBytes: maxHeader,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			_, stream, err := b.dial(ctx)
-			if err != nil {
-				return nil, err
-			}
-			return struct{ net.Conn }{stream}, nil
-		},
-	}
-}
 
 func (e *exchange) sendHTTP2(p *pool) (*Response, error) {
 	var mu sync.Mutex // the transport passes informational responses from its own goroutine, maybe after it has failed
@@ -34,7 +19,7 @@ func (e *exchange) sendHTTP2(p *pool) (*Response, error) {
 	ctx, cancel := context.WithCancel(e.r.Context())
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) {
-			e.connected = true
+			e.connect() // the transport checks the context once more before it writes
 			e.watchdog.start(cancel)
 		},
 		Got1xxResponse: func(status int, header textproto.MIMEHeader) error {
@@ -46,7 +31,8 @@ func (e *exchange) sendHTTP2(p *pool) (*Response, error) {
 			return nil
 		},
 	})
-	head, err := p.http2.RoundTrip(e.outgoing(p.backend).WithContext(ctx))
+	transport := p.http2.take(p.backend, time.Now())
+	head, err := transport.RoundTrip(e.outgoing(p.backend).WithContext(ctx))
 
 	mu.Lock()
 	returned = true
@@ -60,7 +46,9 @@ func (e *exchange) sendHTTP2(p *pool) (*Response, error) {
 		cancel()
 		return nil, err
 	}
-	return &Response{Response: head, exchange: e, stream: stream2{cancel, head.Body}}, nil
+
+	p.http2.hear(transport, time.Now())
+	return &Response{Response: head, exchange: e, stream: stream2{cancel, head.Body, &p.http2, transport}}, nil
 }
 
 // outgoing returns the request in the form that the transport sends unchanged.
@@ -88,8 +76,10 @@ func (e *exchange) outgoing(to Backend) *http.Request {
 
 // stream2 is an exchange over HTTP/2.
 type stream2 struct {
-	cancel context.CancelFunc
-	body   io.Closer
+	cancel    context.CancelFunc
+	body      io.Closer
+	of        *transports
+	transport *http.Transport
 }
 
 // flushWith implements stream.
@@ -99,4 +89,5 @@ func (stream2) flushWith(func()) (handled bool) { return false }
 func (s stream2) end(bool) {
 	s.cancel() // or Close would wait for the client's body
 	s.body.Close()
+	s.of.release(s.transport)
 }

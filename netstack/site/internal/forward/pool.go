@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -37,9 +36,6 @@ func (ps *pools) get(b Backend) *pool {
 			time.AfterFunc(sweepEvery, func() { ps.sweep(time.Now()) })
 		}
 		p = &pool{backend: b}
-		if b.HTTP2 {
-			p.http2 = newTransport(b)
-		}
 		ps.of[b] = p
 	}
 	p.unused = 0
@@ -67,8 +63,8 @@ func (ps *pools) sweep(now time.Time) {
 // pool holds the connections to one backend.
 type pool struct {
 	backend Backend
-	http2   *http.Transport // nil for HTTP/1.1; it closes its idle connections itself
-	unused  time.Duration   // since the last request; the mutex of pools guards it
+	http2   transports
+	unused  time.Duration // since the last request; the mutex of pools guards it
 
 	mu      sync.Mutex // guards the fields below
 	idle    []*conn    // the most recent one last
