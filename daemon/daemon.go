@@ -155,7 +155,10 @@ func (d *Daemon) build(ctx context.Context) error {
 }
 
 func (d *Daemon) buildCore(context.Context) (err error) {
-	opener := &home.Opener{Home: d.home, Verifier: d.verifier, Scanned: &d.scanned, Namespace: d.cfg.Namespace, LogBudget: d.cfg.LogBudget}
+	opener := &home.Opener{
+		Home: d.home, Verifier: d.verifier, Scanned: &d.scanned, Namespace: d.cfg.Namespace, LogBudget: d.cfg.LogBudget,
+		Unfreezing: d.leases.Unfreezing,
+	}
 	d.core, err = peer.NewDriver(peer.DriverConfig{
 		Open: opener.Open, Transport: &d.mesh, Host: &d.host, Verifier: d.verifier, Logger: d.cfg.Logger.With("part", "core"),
 		Boot: oci.BootTime,

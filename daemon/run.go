@@ -12,8 +12,11 @@ import (
 
 	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/shutdown"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 )
 
 // Run runs all tasks until the context ends, a task fails, or the machine is removed from the cluster. A
@@ -33,6 +36,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	podsLimit := sync.OnceValue(d.cfg.shutdownLimit)
 	defer context.AfterFunc(ctx, func() {
 		defer end()
+		d.lengthenLeases(running)
 		d.api.AnnounceStop(lasting, podsLimit() > 0)
 		if podsLimit() == 0 {
 			return
@@ -58,6 +62,23 @@ func (d *Daemon) Run(ctx context.Context) error {
 	}
 	err = errors.Join(err, d.data.Close())
 	return errors.Join(err, d.follower.Close(), d.network.Close(), d.home.Store.Close(), d.finishShutdown(ctx, podsLimit()), d.runtime.Close())
+}
+
+// lengthenPatience bounds the wait for longer leases. Without a majority there are none to get.
+const lengthenPatience = 2 * time.Second
+
+// lengthenLeases gives short leases their full length before this peer ends, so that their pods go on until the next one renews them.
+func (d *Daemon) lengthenLeases(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lengthenPatience)
+	defer cancel()
+	d.core.Post(ctx, engine.Restarting{})
+	for {
+		hasShort := false
+		err := d.core.Query(ctx, func(c *peer.Core) { hasShort = c.HasShortLeases() })
+		if err != nil || !hasShort || !wake.After(ctx, 10*time.Millisecond) {
+			return
+		}
+	}
 }
 
 // startTasks runs tasks in a group until a context ends. The result waits for these tasks alone.

@@ -116,6 +116,7 @@ func (d *Daemon) networkTasks() []Task {
 		named("address book", d.mesh.FollowAddresses),
 		named("calls of newcomers", d.mesh.Calls.Run),
 		named("view", d.mesh.RotateView),
+		named("lost machines", d.mesh.GiveUpEarly),
 		named("silent homes", d.mesh.KnockOnHomes),
 		named("addresses", d.inventory.WatchAddresses),
 		named("address", d.inventory.FollowAddress),

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/home"
@@ -29,5 +30,9 @@ func (d *Daemon) runUpgrader(ctx context.Context) error {
 	if err := home.FinishRestore(ctx, d.cfg.Data, d.core); err != nil && ctx.Err() == nil {
 		d.cfg.Logger.Warn("the backup's upgrade may resume; `peer upgrade pause` stops it", "error", err)
 	}
-	return d.upgrader.Run(ctx)
+	err := d.upgrader.Run(ctx)
+	if errors.Is(err, upgrade.ErrTrial) {
+		d.lengthenLeases(ctx)
+	}
+	return err
 }

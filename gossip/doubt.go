@@ -40,6 +40,23 @@ func (m *Membership) Doubt(id crdt.MachineID) {
 	}
 }
 
+// GiveUp makes a member silent before gossip does, although a connection with it may still be open. Try that connection afterwards,
+// and tell [Membership.Connected] whether it works.
+func GiveUp(m *Membership, id crdt.MachineID) { m.table.giveUp(id) }
+
+func (t *table) giveUp(id crdt.MachineID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.members[id]
+	if r == nil || !r.Alive {
+		return
+	}
+
+	m := r.Member
+	m.Alive, m.Since, m.Early = false, t.now(), true
+	t.setLocked(r, m)
+}
+
 // hint passes on what a neighbour says about a member.
 func (cfg *TransportConfig) hint(kind frameType, id crdt.MachineID) {
 	switch {

@@ -32,6 +32,8 @@ type Member struct {
 	Alive bool
 	// Since is the time of the last change of Alive.
 	Since time.Time
+	// Early means that the machine is not alive because of [GiveUp].
+	Early bool
 }
 
 // Known is one row of the peer table. A peer keeps the table on its disk, so that after a

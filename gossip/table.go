@@ -81,7 +81,7 @@ func (t *table) report(m Member, alive bool) {
 		t.members[m.ID] = r
 		m.Alive, m.Since = alive, t.now()
 	} else {
-		m.Alive, m.Since = r.Alive, r.Since
+		m.Alive, m.Since, m.Early = r.Alive, r.Since, r.Early
 	}
 	r.hinted = alive
 	t.setLocked(r, m)
@@ -147,7 +147,7 @@ func rowOf(m Member, before Known) Known {
 func (t *table) setAliveLocked(r *record, alive bool) {
 	if r.Alive != alive {
 		m := r.Member
-		m.Alive, m.Since = alive, t.now()
+		m.Alive, m.Since, m.Early = alive, t.now(), false
 		t.setLocked(r, m)
 	}
 }

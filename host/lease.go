@@ -33,6 +33,9 @@ type Lease struct {
 	Held bool
 	// Fence is the fencing number. It grows with each holder.
 	Fence uint64
+	// Tenure stays the same for as long as this boot of this computer has had the lease alone, also if the lease ran out
+	// meanwhile. Zero means that this is not known.
+	Tenure uint64
 	// Until is the reading of CLOCK_BOOTTIME after which no container of the pod may run.
 	Until time.Duration
 	// Taken means that the voters have answered a request for a ticket, and another start has it.
@@ -40,6 +43,10 @@ type Lease struct {
 	// Why says what is missing while the lease is not held.
 	Why string
 }
+
+// LongestFreeze is for how long a guard keeps a pod frozen whose lease has run out. If the lease returns in that time with the same
+// [Lease.Tenure], the pod thaws. Otherwise it is killed.
+const LongestFreeze = 15 * time.Second
 
 // NotHeld returns the error of a step that waits for its pod's lease.
 func NotHeld(l Lease) error {

@@ -201,6 +201,8 @@ type Member struct {
 	Alive bool
 	// Since is when that was first seen.
 	Since time.Time
+	// Early is true if that was sooner than usual: the machine has a pod with a short grace, and not even its kernel answered.
+	Early bool
 	// Answered is when its kernel has last answered since then, although its peer does not. Only the homes of volumes are asked.
 	Answered time.Time
 	// Silent is true once a majority of the voters, when asked, finds the machine silent too.

@@ -8,20 +8,25 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/internal/keeper"
 )
 
-// killAgain is the interval at which a guard kills after the deadline. A container that was
-// being created at the deadline may start after it.
-const killAgain = 100 * time.Millisecond
+const (
+	// lookAgain is the interval at which a guard looks at a pod after the deadline. The lease may return, and a container that was
+	// being created at the deadline may start after it.
+	lookAgain = 100 * time.Millisecond
+	// readAgain is the longest sleep of a guard. The deadline comes closer when a pod gets another lease.
+	readAgain = 500 * time.Millisecond
+	// freezePatience is how long a freeze may take. A process that waits for a device may not freeze at all.
+	freezePatience = 500 * time.Millisecond
+)
 
 // BootTime reads CLOCK_BOOTTIME, which continues while the machine sleeps and never jumps.
 func BootTime() time.Duration {
@@ -32,7 +37,7 @@ func BootTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// RunGuard implements `peer guard ARG`. This process kills the containers of a leased pod
+// RunGuard implements `peer guard ARG`. This process stops the containers of a leased pod
 // when the lease ends, even if the peer has died. ARG comes from guardArg: the file with
 // the deadline, and the pod's cgroup. The process ends when that file is removed, or at
 // once if the pod has another guard. After SIGTERM, which all processes get when the
@@ -62,20 +67,24 @@ func startGuarding(job keeper.Job) (run func(context.Context), err error) {
 		return nil, err
 	}
 
+	g := &guard{file: arg.Path, cgroup: arg.Query().Get("cgroup")}
+	if !held {
+		g.freezes = readFreezes(g.file) // of a guard that was killed
+		g.save()
+	}
 	return func(shutdown context.Context) {
 		defer lock.Close()
 		if held {
 			return
 		}
 
-		cgroup := arg.Query().Get("cgroup")
 		ctx, end := context.WithCancel(context.Background())
 		defer end()
 		defer context.AfterFunc(shutdown, func() {
-			awaitEmpty(ctx, cgroup)
+			awaitEmpty(ctx, g.cgroup)
 			end()
 		})()
-		guard(ctx, arg.Path, cgroup)
+		g.run(ctx)
 	}, nil
 }
 
@@ -83,7 +92,7 @@ func startGuarding(job keeper.Job) (run func(context.Context), err error) {
 // kills those that remain.
 func awaitEmpty(ctx context.Context, cgroup string) {
 	for len(processes(cgroup)) > 0 && ctx.Err() == nil {
-		wake.After(ctx, killAgain)
+		wake.After(ctx, lookAgain)
 	}
 }
 
@@ -120,57 +129,105 @@ func guardIsGone(file string) bool {
 // fdGuarding is the file to which a guard writes one byte once the pod is guarded.
 const fdGuarding = 3
 
-// guard kills all processes in the cgroup after the deadline. It returns when the file is
-// removed, or ctx ends.
-func guard(ctx context.Context, file, cgroup string) {
+// guard keeps the processes of one pod from running without their lease. It freezes them at the deadline, and thaws them only if the
+// lease returns with the same tenure. Otherwise it kills them.
+type guard struct {
+	file, cgroup string
+	freezes      Freezes
+	// killing means that the guard has killed the pod since the deadline.
+	killing bool
+}
+
+// run returns when the deadline file is removed, or ctx ends.
+func (g *guard) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		until, err := readDeadline(file)
+		until, tenure, err := readDeadline(g.file) // an unreadable file grants no time
 		if errors.Is(err, fs.ErrNotExist) {
+			g.end()
 			return
 		}
-		// An unreadable file grants no time.
-		if err == nil && until > BootTime() {
-			if sleepUntil(ctx, until) != nil {
-				wake.After(ctx, killAgain) // without a timer, the guard polls
-			}
+
+		now := BootTime()
+		if g.freezes.IsFrozen() && (tenure != g.freezes.Tenure || now-g.freezes.Began > host.LongestFreeze) {
+			g.kill()
+		}
+		if until <= now {
+			g.stop(ctx, tenure)
+			wake.After(ctx, lookAgain)
 			continue
 		}
 
-		if found := processes(cgroup); len(found) > 0 {
-			// Without this file the end is shown as an exit with code 137. The peer looks for it as
-			// soon as the container has ended.
-			_ = os.WriteFile(killedFile(file), nil, 0o600)
-			killCgroup(cgroup, found)
+		g.killing = false
+		g.thaw()
+		if _, err := os.Stat(freezesFile(g.file)); err != nil { // the peer has removed all files, and guards the pod again
+			g.save()
 		}
-		wake.After(ctx, killAgain)
+		if sleepUntil(ctx, min(until, now+readAgain)) != nil {
+			wake.After(ctx, lookAgain) // without a timer, the guard polls
+		}
 	}
 }
 
-// killedFile returns the file that a guard writes when it kills. Its modification time is
-// the time of the kill.
-func killedFile(file string) string { return file + ".killed" }
-
-func readDeadline(file string) (time.Duration, error) {
-	raw, err := os.ReadFile(file)
-	if err != nil {
-		return 0, err
+// stop makes sure that no process of the pod runs.
+func (g *guard) stop(ctx context.Context, tenure uint64) {
+	switch {
+	case len(processes(g.cgroup)) == 0:
+		g.thaw()
+	case g.freezes.IsFrozen():
+		if !areContainersFrozen(g.cgroup) {
+			g.kill()
+		}
+	case g.killing || tenure == 0 || !g.freeze(ctx, tenure):
+		g.kill()
 	}
-	n, err := strconv.ParseInt(strings.TrimSpace(string(raw)), 10, 64)
-	return time.Duration(n), err
 }
 
-// writeDeadline replaces the file atomically, so that a guard reads the old deadline or the
-// new one.
-func writeDeadline(file string, until time.Duration) error {
-	next := file + ".next"
-	if err := os.WriteFile(next, strconv.AppendInt(nil, int64(until), 10), 0o600); err != nil {
-		return fmt.Errorf("note a lease's end: %w", err)
+// freeze reports whether the pod has frozen in time.
+func (g *guard) freeze(ctx context.Context, tenure uint64) bool {
+	g.freezes = Freezes{Count: g.freezes.Count + 1, Began: BootTime(), Tenure: tenure}
+	if !g.save() { // the next guard would not know that the pod is frozen
+		return false
 	}
-	if err := os.Rename(next, file); err != nil {
-		return fmt.Errorf("note a lease's end: %w", err)
+
+	ctx, cancel := context.WithTimeout(ctx, freezePatience)
+	defer cancel()
+	for {
+		freezeContainers(g.cgroup, true)
+		if areContainersFrozen(g.cgroup) {
+			return true
+		}
+		if !wake.After(ctx, 5*time.Millisecond) {
+			return false
+		}
 	}
-	return nil
 }
+
+// thaw ends a freeze, if there is one.
+func (g *guard) thaw() {
+	if g.freezes.IsFrozen() {
+		freezeContainers(g.cgroup, false)
+		g.freezes.Ended = BootTime()
+		g.save()
+	}
+}
+
+func (g *guard) kill() {
+	// Without this file the end is shown as an exit with code 137. The peer looks for it as soon as the container has ended.
+	_ = os.WriteFile(killedFile(g.file), nil, 0o600)
+	killCgroup(g.cgroup, processes(g.cgroup))
+	g.killing = true
+	g.thaw()
+}
+
+// end lets go of a pod. If that is frozen, nothing says that it may run again.
+func (g *guard) end() {
+	if g.freezes.IsFrozen() {
+		killCgroup(g.cgroup, processes(g.cgroup))
+	}
+	_ = os.Remove(freezesFile(g.file)) // it may have been written after the peer removed it
+}
+
+func (g *guard) save() bool { return writeFreezes(g.file, g.freezes) == nil }
 
 // sleepUntil waits on the boot-time clock. The clock of time.Sleep stops while the machine
 // sleeps.
@@ -189,40 +246,4 @@ func sleepUntil(ctx context.Context, at time.Duration) error {
 	defer context.AfterFunc(ctx, func() { timer.Close() })()
 	_, err = timer.Read(make([]byte, 8))
 	return err
-}
-
-// killCgroup kills every process of a cgroup and its children, which were just found.
-// Processes that it can't kill now are left to the next call.
-func killCgroup(cgroup string, found []int) {
-	if os.WriteFile(filepath.Join(cgroupRoot, cgroup, "cgroup.kill"), []byte("1"), 0o600) != nil {
-		for _, pid := range found { // cgroup v1, or a kernel before 5.14
-			_ = unix.Kill(pid, unix.SIGKILL)
-		}
-	}
-}
-
-// processes returns the processes in a cgroup and its children, in every hierarchy.
-func processes(cgroup string) (pids []int) {
-	for _, root := range hierarchies(cgroup) {
-		_ = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.Name() == "cgroup.procs" {
-				pids = append(pids, listed(path)...)
-			}
-			return nil
-		})
-	}
-	return pids
-}
-
-func listed(procs string) (pids []int) {
-	raw, err := os.ReadFile(procs)
-	if err != nil {
-		return nil
-	}
-	for _, field := range strings.Fields(string(raw)) {
-		if pid, err := strconv.Atoi(field); err == nil && pid > 1 {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }

@@ -3,7 +3,14 @@ package oci
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/internal/base/wake"
 )
@@ -29,4 +36,47 @@ func emptyCgroup(ctx context.Context, cgroup string) error {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// killCgroup kills every process of a cgroup and its children, which were just found.
+// Processes that it can't kill now are left to the next call.
+func killCgroup(cgroup string, found []int) {
+	if os.WriteFile(filepath.Join(cgroupRoot, cgroup, "cgroup.kill"), []byte("1"), 0o600) != nil {
+		for _, pid := range found { // cgroup v1, or a kernel before 5.14
+			_ = unix.Kill(pid, unix.SIGKILL)
+		}
+	}
+	freezeContainers(cgroup, false) // with cgroup v1, a frozen process only ends when it thaws
+}
+
+// processes returns the processes in a cgroup and its children, in every hierarchy.
+func processes(cgroup string) (pids []int) {
+	for _, dir := range hierarchies(cgroup) {
+		pids = append(pids, processesBelow(dir)...)
+	}
+	return pids
+}
+
+// processesBelow returns the processes in one directory of a cgroup, and in its children.
+func processesBelow(dir string) (pids []int) {
+	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == "cgroup.procs" {
+			pids = append(pids, listed(path)...)
+		}
+		return nil
+	})
+	return pids
+}
+
+func listed(procs string) (pids []int) {
+	raw, err := os.ReadFile(procs)
+	if err != nil {
+		return nil
+	}
+	for _, field := range strings.Fields(string(raw)) {
+		if pid, err := strconv.Atoi(field); err == nil && pid > 1 {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }

@@ -68,7 +68,7 @@ func (l *Leases) Tell(lease host.Lease) {
 		delete(l.known, lease.ID)
 	}
 	if _, err := os.Stat(l.file(lease.ID)); lease.Held && err == nil {
-		if err := writeDeadline(l.file(lease.ID), lease.Until); err != nil {
+		if err := writeDeadline(l.file(lease.ID), lease); err != nil {
 			l.cfg.Logger.Error("a leased pod will be killed: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
 		}
 		if guardIsGone(l.file(lease.ID)) {
@@ -132,10 +132,14 @@ func (l *Leases) Drop(podID string) error {
 	return endGuard(l.cfg.Namespace, podID)
 }
 
-// endGuard removes the deadline file of a pod. Its guard, if there is one, then ends.
+// endGuard removes the deadline file of a pod. Its guard, if there is one, then ends. A frozen pod is killed.
 func endGuard(namespace, podID string) error {
 	file := filepath.Join(LeaseDir(namespace), podID)
-	for _, file := range []string{file, killedFile(file)} {
+	if readFreezes(file).IsFrozen() { // its guard may have been killed
+		cgroup := podCgroup(namespace, podID)
+		killCgroup(cgroup, processes(cgroup))
+	}
+	for _, file := range []string{file, tenureFile(file), freezesFile(file), killedFile(file)} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("end the guard of a lease: %w", err)
 		}
@@ -150,6 +154,21 @@ func (l *Leases) Ended(podID string, at time.Time) bool {
 	return err == nil && at.Sub(killed.ModTime()).Abs() < 5*time.Second
 }
 
+// Freezes returns how a pod's guard has frozen it. The result is zero for a pod without a guard.
+func (l *Leases) Freezes(podID string) Freezes { return readFreezes(l.file(podID)) }
+
+// Unfreezing returns the IDs of the pods whose guards are of an earlier release, and kill at the deadline.
+func (l *Leases) Unfreezing() (podIDs []string) {
+	entries, _ := os.ReadDir(LeaseDir(l.cfg.Namespace)) // there is none before the first lease
+	for _, e := range entries {
+		_, err := os.Stat(freezesFile(l.file(e.Name())))
+		if podIDPattern.MatchString(e.Name()) && err != nil {
+			podIDs = append(podIDs, e.Name())
+		}
+	}
+	return podIDs
+}
+
 func (l *Leases) file(podID string) string { return filepath.Join(LeaseDir(l.cfg.Namespace), podID) }
 
 // guard writes the deadline and ensures that a guard watches it.
@@ -158,7 +177,7 @@ func (l *Leases) guard(ctx context.Context, podID string) error {
 		return fmt.Errorf("guard a lease: %w", err)
 	}
 	l.mu.Lock()
-	err := writeDeadline(l.file(podID), l.known[podID].Until)
+	err := writeDeadline(l.file(podID), l.known[podID])
 	l.mu.Unlock()
 	if err != nil {
 		return err

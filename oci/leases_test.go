@@ -53,7 +53,7 @@ func victim(t *testing.T, cgroup string) (ended <-chan struct{}) {
 	t.Helper()
 	dir := filepath.Join(cgroupRoot, cgroup)
 	if _, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.procs")); err != nil {
-		dir = filepath.Join(cgroupRoot, "memory", cgroup)
+		dir = filepath.Join(cgroupRoot, "freezer", cgroup)
 	}
 	inner := filepath.Join(dir, "app", "1")
 	if err := os.MkdirAll(inner, 0o755); err != nil {
@@ -72,7 +72,7 @@ func victim(t *testing.T, cgroup string) (ended <-chan struct{}) {
 		close(done)
 	}()
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
+		killCgroup(cgroup, processes(cgroup))
 		<-done
 		if err := removeCgroups(cgroup); err != nil {
 			t.Log(err)
@@ -169,15 +169,15 @@ func TestRemovedPodHasNoGuard(t *testing.T) {
 // A restarted peer can renew a lease whose guard it started earlier.
 func TestGuardRenewedAfterRestart(t *testing.T) {
 	l := newTestLeases(t)
-	if err := writeDeadline(l.file("p"), time.Second); err != nil {
+	if err := writeDeadline(l.file("p"), host.Lease{Until: time.Second}); err != nil {
 		t.Fatal(err)
 	}
 	l.Tell(host.Lease{ID: "p", Held: true, Until: 9 * time.Second})
 	l.Tell(host.Lease{ID: "unguarded", Held: true, Until: 9 * time.Second})
-	if until, err := readDeadline(l.file("p")); err != nil || until != 9*time.Second {
+	if until, _, err := readDeadline(l.file("p")); err != nil || until != 9*time.Second {
 		t.Errorf("the guard's deadline is %v, %v; want 9s", until, err)
 	}
-	if _, err := readDeadline(l.file("unguarded")); err == nil {
+	if _, _, err := readDeadline(l.file("unguarded")); err == nil {
 		t.Error("a pod that nobody guards has a deadline")
 	}
 }
@@ -187,7 +187,7 @@ func TestGuardEndsAtShutdown(t *testing.T) {
 	l := newTestLeases(t)
 	cgroup := podCgroup(l.cfg.Namespace, "shutdown")
 	ended := victim(t, cgroup)
-	if err := writeDeadline(l.file("shutdown"), BootTime()+time.Hour); err != nil {
+	if err := writeDeadline(l.file("shutdown"), host.Lease{Until: BootTime() + time.Hour}); err != nil {
 		t.Fatal(err)
 	}
 	ready, told, err := os.Pipe()

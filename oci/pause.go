@@ -7,30 +7,85 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/internal/base/wake"
 )
 
+// freezer names the files and values that freeze a cgroup.
+type freezer struct{ root, control, state, on, off, frozen string }
+
+func machineFreezer() freezer {
+	if _, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers")); err != nil { // cgroup v1
+		const file = "freezer.state"
+		return freezer{root: cgroupRoot + "/freezer", control: file, state: file, on: "FROZEN", off: "THAWED", frozen: "FROZEN"}
+	}
+	return freezer{root: cgroupRoot, control: "cgroup.freeze", state: "cgroup.events", on: "1", off: "0", frozen: "frozen 1"}
+}
+
+func (f freezer) set(dir string, frozen bool) error {
+	value := f.off
+	if frozen {
+		value = f.on
+	}
+	return os.WriteFile(filepath.Join(dir, f.control), []byte(value), 0)
+}
+
+func (f freezer) isFrozen(dir string) bool {
+	state, _ := os.ReadFile(filepath.Join(dir, f.state))
+	return strings.Contains(string(state), f.frozen)
+}
+
+// children returns the directories of the children of a cgroup.
+func (f freezer) children(cgroup string) (dirs []string) {
+	entries, _ := os.ReadDir(f.root + cgroup) // a pod that has never run has no cgroup
+	for _, e := range entries {
+		if e.IsDir() {
+			dirs = append(dirs, filepath.Join(f.root, cgroup, e.Name()))
+		}
+	}
+	return dirs
+}
+
+// freezeContainers begins to freeze the containers in a pod's cgroup, or thaws them. It uses the cgroups between that of the pod and
+// those of runc, so that neither [Pause] nor runc undoes it.
+func freezeContainers(cgroup string, frozen bool) {
+	f := machineFreezer()
+	for _, dir := range f.children(cgroup) {
+		_ = f.set(dir, frozen) // it may have just been removed, and areContainersFrozen tells the outcome
+	}
+}
+
+// areContainersFrozen reports whether all processes in a pod's cgroup are frozen.
+func areContainersFrozen(cgroup string) bool {
+	f, all := machineFreezer(), processes(cgroup)
+	frozen := map[int]bool{}
+	for _, dir := range slices.DeleteFunc(f.children(cgroup), func(dir string) bool { return !f.isFrozen(dir) }) {
+		for _, pid := range processesBelow(dir) {
+			frozen[pid] = true
+		}
+	}
+	return !slices.ContainsFunc(all, func(pid int) bool { return !frozen[pid] })
+}
+
 // Pause freezes all processes of a pod and waits until they have stopped, or thaws them.
 func Pause(ctx context.Context, namespace, podID string, paused bool) error {
-	dir, control, state, on, off, frozen := cgroupRoot, "cgroup.freeze", "cgroup.events", "1", "0", "frozen 1"
-	if _, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers")); err != nil { // cgroup v1
-		dir, control, state, on, off, frozen = cgroupRoot+"/freezer", "freezer.state", "freezer.state", "FROZEN", "THAWED", "FROZEN"
-	}
-	if dir += podCgroup(namespace, podID) + "/"; !paused {
-		if err := os.WriteFile(dir+control, []byte(off), 0); !errors.Is(err, fs.ErrNotExist) {
+	f := machineFreezer()
+	dir := f.root + podCgroup(namespace, podID)
+	if !paused {
+		if err := f.set(dir, false); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
 	}
 	for {
-		err := os.WriteFile(dir+control, []byte(on), 0)
+		err := f.set(dir, true)
 		if errors.Is(err, fs.ErrNotExist) { // a container that is about to start must find it frozen
 			err = os.MkdirAll(dir, 0o755)
 		}
-		if now, _ := os.ReadFile(dir + state); err != nil || strings.Contains(string(now), frozen) {
+		if err != nil || f.isFrozen(dir) {
 			return err
 		}
 		if !wake.After(ctx, time.Millisecond) {

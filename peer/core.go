@@ -84,6 +84,9 @@ type Recovery struct {
 	// Unscanned means that the startup scan has not finished. The disk may be an older copy, so until
 	// [engine.HostScanned] arrives the core neither reserves nor creates anything new for pods.
 	Unscanned bool
+	// Unfreezing has the IDs of the pods that a guard of an earlier release watches. It kills instead of freezing, so their leases
+	// are never short.
+	Unfreezing []string
 	// AuthRecords is the number of records in Config.Trust that came from the disk.
 	AuthRecords int
 }
@@ -106,7 +109,8 @@ func New(cfg Config, rec Recovery, now time.Time) (*Core, error) {
 		return nil, err
 	}
 	c.Reader = c.replica.Reader
-	c.engine = engine.New(engine.Config{Kinds: cfg.Kinds, Warm: cfg.Warm, Seed: cfg.Seed, Unscanned: rec.Unscanned}, c.turn, c.replica, c.voting, c.silence)
+	engineConfig := engine.Config{Kinds: cfg.Kinds, Warm: cfg.Warm, Seed: cfg.Seed, Unscanned: rec.Unscanned, Unfreezing: rec.Unfreezing}
+	c.engine = engine.New(engineConfig, c.turn, c.replica, c.voting, c.silence)
 	c.Queries = c.engine.Queries()
 	err = replica.Readable(func() error { return c.engine.Load(rec.Recovery) })
 	if errors.As(err, new(*crdt.Unreadable)) {

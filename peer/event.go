@@ -26,6 +26,8 @@ type Received struct {
 type Membership struct {
 	Machine crdt.MachineID
 	Alive   bool
+	// Early is [lifecycle.Member.Early].
+	Early bool `json:",omitempty"`
 }
 
 // Connection reports whether data can be exchanged with a member.

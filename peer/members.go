@@ -15,6 +15,7 @@ func (c *Core) receiveMembership(e Membership) {
 	if !c.turn.Members.SetAlive(e.Machine, e.Alive, c.turn.Now) {
 		return
 	}
+	c.turn.Members.Get(e.Machine, c.turn.Now).Early = e.Early && !e.Alive
 
 	if m, known := c.turn.Trust.Known.ByID(e.Machine); known && !m.Removed {
 		isBack := c.contacts.note(m.Name, e.Alive, since, c.turn.Now)

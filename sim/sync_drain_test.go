@@ -36,7 +36,7 @@ func (s synced) drain(m *machine) (partner string) {
 	s.t.Helper()
 	s.people.write(m, "drain", drainOf(m))
 	s.until(10*time.Millisecond, func() bool { return s.isDrained(m) })
-	if v := volumeOn(m); v.Status.String("status.loops.volume.sync.state") == host.SyncInSync {
+	if v := volumeOn(s.machines[1]); v.Status.String("status.loops.volume.sync.state") == host.SyncInSync { // as isDrained sees it
 		return volume.Partner(v)
 	}
 	return ""

@@ -135,11 +135,11 @@ func (f *Follower) heldByOthers() (list []netip.Addr) {
 // fewNeighbours is the most neighbours that are watched closely. It keeps the number of probes from growing with the cluster.
 const fewNeighbours = 4
 
-// neighbours returns the machines to which this one sends requests for services, and how to watch them. In a large cluster,
-// these are only some of them, and those that other machines have lost.
+// neighbours returns the machines whose loss matters at once, for services or for short graces, and how to watch them. In a large
+// cluster, these are only some of them, and those that other machines have lost.
 func (f *Follower) neighbours() map[crdt.MachineID]pace {
 	watch := map[crdt.MachineID]pace{}
-	if !f.directory.HasServices() {
+	if !f.directory.HasServices() && !f.failovers.exist() {
 		f.balancer.watch.Suspects(nil)
 		return watch
 	}

@@ -1,21 +1,19 @@
 package follower
 
 import (
+	"maps"
 	"slices"
-	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
 )
 
-// shortGrace is the limit of the graces through which sites hold requests. With detection and a start, the replacement then serves within a
-// hold. After a longer grace most requests would wait without success, so a prompt error serves visitors better.
-const shortGrace = 9 * time.Second
-
-// quickFailovers knows the pods that are replaced soon after their machine is lost.
+// quickFailovers knows the pods that are replaced soon after their machine is lost. Sites hold the requests for these. After a
+// longer grace most requests would wait without success, so a prompt error serves visitors better.
 type quickFailovers struct {
 	pods    map[api.Key]podFailover
 	volumes map[api.Key]bool // whether each fails over soon
@@ -33,7 +31,7 @@ func (q *quickFailovers) subscribe() (pods, volumes *subscription) {
 }
 
 func podFailoverOf(o *lifecycle.Object) podFailover {
-	p := podFailover{quick: !pod.WaitsForMachine(o.Fields) && o.Fields.Duration("spec.grace") < shortGrace}
+	p := podFailover{quick: !pod.WaitsForMachine(o.Fields) && o.Fields.Duration("spec.grace") < grace.Short}
 	for _, need := range pod.Volumes(o.Key, o.Fields) {
 		p.volumes = append(p.volumes, need.Key)
 	}
@@ -41,7 +39,17 @@ func podFailoverOf(o *lifecycle.Object) podFailover {
 }
 
 func volumeFailsOverSoon(o *lifecycle.Object) bool {
-	return o.Fields.String("spec.onLoss") == pod.LossFailover && volume.Of(o).Grace() < shortGrace
+	return o.Fields.String("spec.onLoss") == pod.LossFailover && volume.Of(o).Grace() < grace.Short
+}
+
+// exist reports whether any pod or volume fails over soon.
+func (q *quickFailovers) exist() bool {
+	for _, p := range q.pods {
+		if p.quick {
+			return true
+		}
+	}
+	return slices.Contains(slices.Collect(maps.Values(q.volumes)), true)
 }
 
 // any reports whether one of a service's endpoints fails over soon.

@@ -89,3 +89,14 @@ const (
 	FigureNames  = "names"
 	FigureRecent = "recent" // those that the pod has looked up in the last minutes
 )
+
+// MayInherit reports whether an object is a pod with a lease of its own, which a machine is likely to take from a silent one.
+//
+// Deprecated: A machine no longer needs to know that in advance.
+func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
+	r := o.Results["container"]
+	if !reported(o).HasFence() || o.Deleted || WaitsForMachine(o.Fields) || c.Member(r.Executor).Alive {
+		return false
+	}
+	return machineOf(o) == machine || placeAgain(c, o).Machine == machine
+}

@@ -127,11 +127,14 @@ var podFields = []api.Field{
 		Doc: "What happens when the pod's machine is silent. With replace, the pod runs elsewhere after its grace. With wait, it waits until the machine is back or a person decides. " +
 			"If it also writes to a directory of the machine, it stays there through a drain or a stop. " +
 			"With failover, it runs elsewhere when its lease has ended, so it never runs twice at the same time: it stops when its " +
-			"machine can't renew the lease. A pod with volumes fails over only if all of them have copies. If you stop or delete a pod " +
+			"machine can't renew the lease. It is frozen then, goes on if the lease returns within 15s and no other machine has had it, " +
+			"and is killed otherwise. A pod with volumes fails over only if all of them have copies. If you stop or delete a pod " +
 			"with failover on a silent machine, no other takes its place until that machine is back or removed."},
 	{Path: "spec.grace", Type: api.TypeDuration, Default: `"30s"`,
-		Doc: "How long the pod's machine may be silent before the pod is replaced. After the majority of the voters was lost, silent " +
-			"machines get as long as that lasted to reconnect, at most 30s."},
+		Doc: "How long the pod's machine may be silent before the pod is replaced. It begins when the silence is noticed, after about 7s. " +
+			"A grace below 9s begins after 2.5s if the machine's kernel does not answer either, unless that machine can't be dialed " +
+			"directly. It also shortens a lease from 15s to the grace plus 6s, if a round of the voters takes less than 90ms. " +
+			"After the majority of the voters was lost, silent machines get as long as that lasted to reconnect, at most 30s."},
 	{Path: "spec.network.ipv4", Type: api.TypeString, Default: `"masquerade"`, Enum: []string{host.IPv4Masquerade, host.IPv4CLAT, host.IPv4None},
 		Doc: "How the pod reaches the IPv4 internet. With masquerade, it has a private IPv4 address. With clat, it has IPv6 only, and IPv4 is translated. In both cases its connections leave from its machine's address. With none, it has no IPv4."},
 	{Path: "spec.network.ipv4Names", Type: api.TypeBool, Computed: "false",

@@ -33,15 +33,6 @@ func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r container
 	return strconv.FormatUint(l.Fence, 10), nil
 }
 
-// MayInherit reports whether an object is a pod with a lease of its own, which a machine is likely to take from a silent one.
-func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
-	r := o.Results["container"]
-	if !reported(o).HasFence() || o.Deleted || WaitsForMachine(o.Fields) || c.Member(r.Executor).Alive {
-		return false
-	}
-	return machineOf(o) == machine || placeAgain(c, o).Machine == machine
-}
-
 // Leases returns the fencing numbers of the leases of a pod's volumes, by ID.
 func Leases(status api.Fields) map[string]uint64 {
 	fences := map[string]uint64{}

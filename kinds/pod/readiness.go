@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -17,6 +18,8 @@ import (
 
 // ReadyTimeout is how long the step ready waits beyond the time that the pod's probes may take.
 const ReadyTimeout = 10 * time.Minute
+
+const frozenMessage = "the pod is frozen, since %s could not renew its lease; it goes on if a majority of the voters answers within %s"
 
 // readyReads are the fields that the step ready reads.
 type readyReads struct {
@@ -76,6 +79,9 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	reports := reportsOf(v, in.ID)
 	if !r.Status.Running() {
 		return notReady(r.whyNotRunning(reports))
+	}
+	if stepview.Lapsed(v, in.ID) {
+		return notReady(waitError(api.NoMajority, fmt.Sprintf(frozenMessage, in.Machine, host.LongestFreeze)))
 	}
 	if err := r.checkProbes(slices.Sorted(maps.Keys(r.Probed)), reports); err != nil {
 		return notReady(err)

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
@@ -51,7 +52,7 @@ func isSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
 	if member.Alive || WaitsForMachine(o.Fields) {
 		return false
 	}
-	if due := member.Since.Add(fields.PodSpec(o.Fields).Grace()); v.Now().Before(due) {
+	if due := grace.End(member, fields.PodSpec(o.Fields).Grace()); v.Now().Before(due) {
 		v.WakeAt(due)
 		return false
 	}
@@ -75,7 +76,7 @@ func Abandoned(o *lifecycle.Object, v lifecycle.Cluster) bool {
 			return !ok || volume.In(v, other).Claim.Machine == text(name)
 		})
 	}
-	if due := v.Member(text(name)).Since.Add(fields.PodSpec(o.Fields).Grace()); v.Now().Before(due) {
+	if due := grace.End(v.Member(text(name)), fields.PodSpec(o.Fields).Grace()); v.Now().Before(due) {
 		v.WakeAt(due)
 		return false
 	}

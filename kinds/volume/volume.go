@@ -89,7 +89,8 @@ func Fields(at string) []api.Field {
 				"copy of each. A change of this field ends a running job, and turning failover off needs a majority."},
 		{Path: at + ".grace", Type: api.TypeDuration, Computed: "that of the pod, or 30s, or 5s with sync",
 			Doc: "How long the machine may be silent before a failover begins. The longest among a pod's volumes applies. The old " +
-				"lease must also end, which takes 17s: during the grace, or after it if the copy is on a member. If only the peer is dead " +
+				"lease must also end, up to 17s after the machine's loss. A grace below 9s that you write shortens the detection and " +
+				"the lease, like that of a pod. If only the peer is dead " +
 				"and the machine's kernel answers, a failover that would lose writes waits up to 5m more. The manager that decides " +
 				"can't ask a kernel behind the NAT of another place, and does not wait then."},
 		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",

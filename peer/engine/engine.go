@@ -50,6 +50,8 @@ type Config struct {
 	Seed uint64
 	// Unscanned means that the machine may run pods that this peer does not know, until [HostScanned].
 	Unscanned bool
+	// Unfreezing is [voters.Leases.Unfreezing].
+	Unfreezing []string
 }
 
 // New returns an engine without objects. Load fills it.
@@ -68,6 +70,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 		zones:   &zoneFeed{table: e.table, voting: v},
 		replica: log, agenda: e.agenda, catalog: e.catalog, table: e.table, membership: e.membership, router: router,
 	}
+	e.leases.Grace, e.leases.OnLapse, e.leases.Unfreezing = e.table.graceOf, e.propagator.lapsed, cfg.Unfreezing
 	e.loader = &loader{turn: t, replica: log, catalog: e.catalog, table: e.table, router: router, propagator: e.propagator}
 
 	e.evaluator = &evaluator{
@@ -95,7 +98,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.reconciler = &reconciler{
 		turn: t, agenda: e.agenda, catalog: e.catalog, table: e.table, membership: e.membership, router: router,
 		propagator: e.propagator, loader: e.loader, evaluator: e.evaluator, recorder: e.recorder, supervisor: supervisor,
-		runner: e.runner, effects: e.effects, watched: map[crdt.Ref]string{},
+		runner: e.runner, effects: e.effects,
 	}
 
 	return e

@@ -28,15 +28,12 @@ type reconciler struct {
 	runner     *runner
 	effects    *effects
 
-	// watched has the identities of the objects whose leases this machine watches.
-	watched map[crdt.Ref]string
 	// eval is the current evaluation. Its memory is reused.
 	eval lifecycle.Evaluation
 }
 
 // evaluate evaluates one object, and starts, stops or decides the steps that are this peer's task.
 func (e *reconciler) evaluate(t *tracked) {
-	defer e.watchLease(t)
 	e.loader.seen(t)
 	t.left = false
 	e.runner.undoOtherIncarnations(t)

@@ -75,6 +75,8 @@ func (e *Engine) Handle(event Event) {
 		e.runner.leaving(event)
 	case KernelAnswered:
 		e.membership.kernelAnswered(event)
+	case Restarting:
+		e.leases.Lengthen()
 	case ShuttingDown:
 		e.runner.shutDown()
 	case HostScanned:

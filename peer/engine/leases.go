@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"math"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -38,22 +39,32 @@ func (f *effects) lease(id, step string, ef effect) {
 	}
 }
 
-// watchLease follows the lease of an object for as long as this machine may have to take it from a silent one.
-func (e *reconciler) watchLease(t *tracked) {
-	id, self, v := "", e.turn.Self.Name, &view{e: e.evaluator}
-	if t.life != 0 && !t.left && (volume.MayInherit(v, t.snap(), self) || pod.MayInherit(v, t.snap(), self)) {
-		id = t.snap().ID
+// graceOf implements [voters.Leases.Grace]. Of the defaults, only that of a pod is stored, and that is long.
+func (e *table) graceOf(ref crdt.Ref) time.Duration {
+	if t := e.objects[ref]; t != nil && t.snap() != nil {
+		return t.snap().Fields.Duration("spec.grace")
 	}
+	return 0
+}
 
-	if old, ok := e.watched[t.ref]; ok && old != id {
-		e.effects.leases.Unwatch(old)
-		delete(e.watched, t.ref)
-	}
-	if id != "" {
-		e.effects.leases.Watch(id)
-		e.watched[t.ref] = id
+// lapsed implements [voters.Leases.OnLapse].
+func (e *propagator) lapsed(ref crdt.Ref) {
+	if t := e.table.objects[ref]; t != nil && t.kind.Table.HasContainers {
+		e.decideAgain(t, readyStep)
 	}
 }
+
+// Lapsed implements [stepview.Leases].
+func (v *view) Lapsed(podID string) bool { return v.e.effects.leases.Lapsed(podID) }
+
+// Restarting reports that the peer is about to end, while its pods go on. Their leases then get the full length.
+type Restarting struct{}
+
+// Event implements [Event].
+func (Restarting) Event() {}
+
+// HasShortLeases reports whether this machine holds leases that [Restarting] has yet to lengthen.
+func (q Queries) HasShortLeases() bool { return q.e.leases.HasShort() }
 
 func ticketName(f api.Fields) string {
 	return f.String(registry.FieldParentID) + f.String(pod.FieldTicket)

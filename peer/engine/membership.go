@@ -55,7 +55,7 @@ func (e *membership) member(name string) lifecycle.Member {
 	r := e.turn.Members.Get(id, e.turn.Now)
 	m := lifecycle.Member{Alive: r.Alive, Since: r.Since, Voter: e.silence.IsVoter(id), Untrusted: e.turn.Trust.Untrusted(id)}
 	if !r.Alive {
-		m.Answered = r.Answered
+		m.Answered, m.Early = r.Answered, r.Early
 		m.Silent, _, _ = e.silence.Silent(id)
 		m.Reprieved = !m.Silent && !e.silence.Reprieve().IsZero()
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer/turn"
 )
@@ -38,6 +39,16 @@ func (e *membership) kernelAnswered(a KernelAnswered) {
 	if m := e.turn.Members.Get(a.Machine, e.turn.Now); !m.Alive {
 		m.Answered = e.turn.Now
 	}
+}
+
+// HasShortGrace reports whether a pod or a volume on a machine has a short grace.
+func (q Queries) HasShortGrace(machine string) bool {
+	for t := range q.e.table.placed[machine] { // the order has no effect
+		if o := t.snap(); o != nil && grace.IsShort(o.Fields) {
+			return true
+		}
+	}
+	return false
 }
 
 // AwaitsPeer reports whether a machine is silent, and the home of a volume whose failover a [KernelAnswered] would delay.

@@ -14,6 +14,7 @@ type Member struct {
 	Connected bool
 	Since     time.Time // time of the last change of Alive
 	Heard     time.Time // time of the last message, or of the last fresh entry that another peer passed on
+	Early     bool      // it was found silent sooner than usual
 	Answered  time.Time // when its kernel has last answered; zero while it is alive
 }
 

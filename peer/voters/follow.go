@@ -2,10 +2,10 @@ package voters
 
 import (
 	"math"
+	"slices"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/host"
-	"starling.dev/starling/peer/turn"
 )
 
 // follower is a pod that runs under the leases of its volumes.
@@ -25,24 +25,38 @@ func (l *Leases) Follow(id string, pod crdt.Ref, fences map[string]uint64) {
 
 // joint returns the lease of a follower.
 func (l *Leases) joint(id string) host.Lease {
-	joint := host.Lease{ID: id, Held: true, Until: math.MaxInt64}
+	joint, hasTenure := host.Lease{ID: id, Held: true, Until: math.MaxInt64}, true
 	for other, fence := range l.followers[id].fences { // the order has no effect
 		s := l.all[other]
-		if s == nil || !s.held || s.fence > fence {
+		if s == nil || !s.held || s.last.Fence > fence {
 			return host.Lease{ID: id, Why: "this machine does not have the leases of its volumes"}
 		}
 		joint.Fence, joint.Until = joint.Fence+fence, min(joint.Until, s.until)
+		joint.Tenure, hasTenure = joint.Tenure+s.last.Tenure, hasTenure && s.last.Tenure != 0
+	}
+	if !hasTenure {
+		joint.Tenure = 0
 	}
 	return joint
 }
 
+// followersOf returns the sorted IDs of the pods that run under a volume's lease.
+func (l *Leases) followersOf(s *lease) (ids []string) {
+	for id, f := range l.followers {
+		if _, follows := f.fences[s.id]; follows {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
 // tellFollowers reports the leases that depend on the given one.
 func (l *Leases) tellFollowers(s *lease) {
-	for _, id := range turn.SortedKeys(l.followers) {
-		if _, follows := l.followers[id].fences[s.id]; follows {
-			if l.holders.Tell(l.joint(id)); s.held {
-				l.holders.Granted(l.followers[id].ref, false)
-			}
+	for _, id := range l.followersOf(s) {
+		l.holders.Tell(l.joint(id))
+		if s.held {
+			l.holders.Granted(l.followers[id].ref, false)
 		}
 	}
 }

@@ -1,9 +1,9 @@
 package voters
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
+	"math"
+	"strings"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -13,26 +13,28 @@ import (
 	"starling.dev/starling/quorum"
 )
 
-// LeaseLength is the duration of a lease. It is renewed after a third of that, or sooner if the voters are far away.
-const LeaseLength = 15 * time.Second
-
-// maxLease bounds the duration that other machines may give their leases.
-const maxLease = 4 * LeaseLength
-
 // Leases holds a lease from the voters for each leased pod whose containers this machine runs or is
 // about to start, and for each volume that can fail over. All its times are readings of the boot-time
 // clock, which includes suspend and never jumps.
 //
 // Two machines never hold the same lease at once. The holder measures from before its request, and
-// stops after nine tenths of the duration. Another machine takes the lease only if the register has
-// not changed for eleven tenths of the duration, measured from after it was read. Clocks need not
-// agree, but must run at the same speed within a tenth.
+// stops after nine tenths of the duration. Another machine takes the lease only after eleven tenths,
+// measured from after that request; see expiry.go. Clocks need not agree, but must run at the same
+// speed within a tenth.
 type Leases struct {
+	// Grace returns the grace that a person has given the object of a lease, or 0. Without it, all leases have [LeaseLength].
+	Grace func(crdt.Ref) time.Duration
+	// OnLapse is called when [Leases.Lapsed] may have changed for a pod. Optional.
+	OnLapse func(crdt.Ref)
+	// Unfreezing has the IDs of the pods whose guards kill at the deadline. Their leases have [LeaseLength].
+	Unfreezing []string
+
 	voting    *Voting
 	holders   Holders
 	all       map[string]*lease
 	followers map[string]follower
-	watches   map[string]*watch // no lease of all has one
+	// restarting means that all leases have [LeaseLength]; see [Leases.Lengthen].
+	restarting bool
 }
 
 // Holders is told about the leases.
@@ -48,30 +50,27 @@ type Holders interface {
 type lease struct {
 	ref crdt.Ref
 	id  string
-	// until is when the containers must be gone. fence is the lease's fencing number.
+	// until is when the containers must have stopped. It never decreases, and is zero before the first grant.
 	until time.Duration
-	fence uint64
-	held  bool
+	// last is the latest grant that this machine has had.
+	last grant
+	held bool
+	// resumed means that an earlier start of the peer has wanted the lease.
+	resumed bool
+	// lapsed means that the guards have stopped the containers.
+	lapsed bool
 	// ending means that the holder is about to go on without the lease.
 	ending bool
 	// known is the fencing number of the last holder whose work this machine knows.
 	known uint64
 	// sighting is that of the register while another machine has the lease.
 	sighting
+	// rounds has the durations of the last two rounds that a majority has answered.
+	rounds [2]time.Duration
 	why    string
-	next   time.Time
+	next   time.Duration // of the next attempt
 	busy   bool
 	ticket *ticket // nil for an ordinary lease
-}
-
-// grant is the value of a lease's register.
-type grant struct {
-	Holder  crdt.MachineID // zero if the lease is free
-	Fence   uint64         // fencing number; grows with each holder
-	Renewal uint64         // grows with each renewal
-	Length  time.Duration
-	// BootID is the holder's [Config.BootID]. Version 0.1.0 neither writes nor reads it.
-	BootID uint64
 }
 
 // mine reports whether this computer holds a lease. One that a clone or an earlier boot holds must end first, like another machine's.
@@ -79,30 +78,9 @@ func (l *Leases) mine(g grant) bool {
 	return g.Holder == l.voting.self && (g.BootID == 0 || g.BootID == l.voting.bootID)
 }
 
-func (g grant) encode() []byte {
-	b := binary.AppendUvarint(bytes.Clone(g.Holder[:]), g.Fence)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, g.Renewal), uint64(g.Length))
-	if g.BootID != 0 {
-		b = binary.AppendUvarint(b, g.BootID)
-	}
-	return b
-}
-
-func decodeGrant(raw []byte) (grant, error) {
-	if len(raw) == 0 {
-		return grant{}, nil
-	}
-	r := &wire.Reader{Rest: raw}
-	g := grant{Holder: r.Machine(), Fence: r.Uvarint(), Renewal: r.Uvarint(), Length: time.Duration(min(r.Uvarint(), uint64(maxLease)))}
-	if len(r.Rest) > 0 {
-		g.BootID = r.Uvarint()
-	}
-	return g, r.Err
-}
-
 // NewLeases returns an empty set of leases from the given voters.
 func NewLeases(v *Voting, holders Holders) *Leases {
-	return &Leases{voting: v, holders: holders, followers: map[string]follower{}, all: map[string]*lease{}, watches: map[string]*watch{}}
+	return &Leases{voting: v, holders: holders, followers: map[string]follower{}, all: map[string]*lease{}}
 }
 
 // over reports whether every lease that was taken or renewed by the given reading of the boot-time
@@ -114,15 +92,13 @@ func (v *Voting) over(at time.Duration) bool {
 // LeaseKey returns the register of the lease of an object, given by its identity.
 func LeaseKey(id string) string { return "lease/" + id }
 
+func isLease(key string) bool { return strings.HasPrefix(key, LeaseKey("")) }
+
 // Want begins to acquire the lease of a pod, given by its identity and name, unless that has begun.
 // If a holder above the known fencing number has released the lease, its successor gets the time to take it.
 func (l *Leases) Want(id string, pod crdt.Ref, known uint64) {
 	if l.all[id] == nil {
-		l.all[id] = &lease{ref: pod, id: id, next: l.voting.clock.Now, why: "no voter was asked yet"}
-	}
-	if w := l.watches[id]; w != nil {
-		l.all[id].sighting = w.sighting
-		l.Unwatch(id)
+		l.all[id] = &lease{ref: pod, id: id, why: "no voter was asked yet", resumed: l.voting.clock.Boot == 0}
 	}
 	l.all[id].known = known
 }
@@ -132,7 +108,7 @@ func (l *Leases) Want(id string, pod crdt.Ref, known uint64) {
 func (l *Leases) Confirm(id string, ending bool) {
 	s := l.all[id]
 	if ending && !s.ending {
-		s.held, s.next = false, l.voting.clock.Now
+		s.held, s.next = false, 0
 		l.tell(s)
 	}
 	s.ending = ending
@@ -163,46 +139,90 @@ func (l *Leases) release(id string) {
 
 // Settle requests the leases that are due, and records those that have ended.
 func (l *Leases) Settle() {
-	l.readWatched()
+	now := l.voting.clock.Boot
 	for _, id := range turn.SortedKeys(l.all) {
 		s := l.all[id]
-		if s.held && l.voting.clock.Boot >= s.until {
+		if s.held && now >= s.until {
 			s.held, s.why = false, "it could not be renewed in time"
 		}
-		if !s.busy && !l.voting.clock.Now.Before(s.next) && l.voting.clock.Boot > 0 {
+		l.setLapsed(s, now >= l.deadline(s))
+		if !s.busy && now >= s.next && now > 0 {
 			l.ask(s)
 		}
 	}
 }
 
+// deadline returns when the guards stop the containers under a lease.
+func (l *Leases) deadline(s *lease) time.Duration {
+	switch {
+	case s.until > 0:
+		return s.until
+	case s.resumed: // at the latest
+		return l.voting.clock.Begun + LeaseLength
+	}
+	return math.MaxInt64
+}
+
+func (l *Leases) setLapsed(s *lease, lapsed bool) {
+	if s.lapsed == lapsed {
+		return
+	}
+	s.lapsed = lapsed
+	if l.OnLapse == nil {
+		return
+	}
+
+	l.OnLapse(s.ref)
+	for _, id := range l.followersOf(s) {
+		l.OnLapse(l.followers[id].ref)
+	}
+}
+
+// Lapsed reports whether a pod's guard has stopped its containers, since its lease or that of one of its volumes has run out.
+func (l *Leases) Lapsed(id string) bool {
+	lapsed := func(id string) bool { return l.all[id] != nil && l.all[id].lapsed }
+	for volume := range l.followers[id].fences { // the order has no effect
+		if lapsed(volume) {
+			return true
+		}
+	}
+	return lapsed(id)
+}
+
 // ask makes one attempt to take or renew a lease.
 func (l *Leases) ask(s *lease) {
 	if l.voting.set.Epoch == 0 {
-		s.next = l.voting.clock.Now.Add(time.Second)
+		s.next = l.voting.clock.Boot + time.Second
 		return
 	}
 	if s.busy = true; s.ticket != nil {
 		l.askTicket(s)
 		return
 	}
-	began := l.voting.clock.Boot
-	l.voting.change(LeaseKey(s.id), func(present []byte) ([]byte, error) { return l.next(s, present) },
-		func(a *attempt) { l.answered(s, a.round, began) })
+	began, key := l.voting.clock.Boot, LeaseKey(s.id)
+	next := func(present []byte) ([]byte, error) { return l.next(s, present, l.voting.attempts[key].expiry, began) }
+	l.voting.change(key, next, func(a *attempt) { l.answered(s, a, began) })
 }
 
 // next returns the register's next value: this machine's lease, if the machine may have it.
-func (l *Leases) next(s *lease, present []byte) ([]byte, error) {
+func (l *Leases) next(s *lease, present []byte, told expiry, began time.Duration) ([]byte, error) {
 	g, err := decodeGrant(present)
 	if err != nil {
 		return nil, fmt.Errorf("read the lease of %s: %w", s.ref, err)
 	}
-	if (!g.Holder.IsZero() || g.Fence > s.known) && !l.mine(g) && !l.ended(s, present, g) {
+	if (!g.Holder.IsZero() || g.Fence > s.known) && !l.mine(g) && l.remaining(s, present, g, told) > 0 {
 		return present, nil
 	}
+
+	next := grant{Holder: l.voting.self, Fence: g.Fence, Renewal: g.Renewal + 1, Length: l.length(s, g, began), BootID: l.voting.bootID}
 	if g.Holder != l.voting.self { // a new number after each reboot would start the containers of finished pods again
-		g.Fence = l.fence(g.Fence)
+		next.Fence = l.fence(g.Fence)
 	}
-	return grant{Holder: l.voting.self, Fence: g.Fence, Renewal: g.Renewal + 1, Length: LeaseLength, BootID: l.voting.bootID}.encode(), nil
+	next.Tenure = next.Fence + next.Renewal // both only grow
+	if l.mine(g) && g.Tenure != 0 {
+		next.Tenure = g.Tenure
+	}
+	return next.encode(), nil
 }
 
 // fence returns the fencing number of a new holder. It begins with the epoch of the voters, so it
@@ -216,46 +236,32 @@ func (l *Leases) fence(last uint64) uint64 {
 	return max(last, epoch<<32) + 1
 }
 
-// ended reports whether another machine's lease has certainly ended.
-func (l *Leases) ended(s *lease, present []byte, g grant) bool {
-	return bytes.Equal(present, s.other) && l.voting.clock.Boot-s.read >= g.Length+g.Length/10
-}
-
-func (l *Leases) answered(s *lease, r *quorum.Round, began time.Duration) {
+func (l *Leases) answered(s *lease, a *attempt, began time.Duration) {
 	s.busy = false
 	if l.all[s.id] != s {
 		return
 	}
+	r, now := a.round, l.voting.clock.Boot
 	if r.State() != quorum.Chosen {
 		s.why = fmt.Sprintf("%d of %d voters answer", r.Answers(), len(l.voting.set.Seats))
-		s.next = l.voting.clock.Now.Add(LeaseLength/30 + time.Duration(l.voting.random.Uint64()%uint64(LeaseLength/30)))
+		s.next = now + l.retryPause(s)
 		l.tell(s)
 		return
 	}
+
+	s.rounds = [2]time.Duration{now - began, s.rounds[0]}
 	g, err := decodeGrant(r.Value())
 	switch {
 	case err != nil:
-		s.why, s.next = err.Error(), l.voting.clock.Now.Add(LeaseLength)
+		s.why, s.next = err.Error(), now+LeaseLength
 	case l.mine(g):
-		s.held, s.fence, s.until, s.other = true, g.Fence, began+g.Length-g.Length/10, nil
-		s.next = l.voting.clock.Now.Add(renewalPause(l.voting.clock.Boot - began))
-		l.holders.Granted(s.ref, s.fence > s.known)
+		s.held, s.last, s.until, s.other = true, g, max(s.until, began+g.usable()), nil
+		s.next = l.nextRenewal(s)
+		l.holders.Granted(s.ref, g.Fence > s.known)
 	default:
-		l.wait(s, r.Value(), g)
+		l.wait(s, r.Value(), g, a.expiry)
 	}
 	l.tell(s)
-}
-
-// slowRound is the duration of a round beyond which the voters are likely in other places.
-const slowRound = 200 * time.Millisecond
-
-// renewalPause returns the time until the next renewal, after a round that took some time. Between places, the rest of the lease
-// must last while a dead connection is noticed (5 s), another carrier is found (3 s), and a round through it ends (1 s).
-func renewalPause(round time.Duration) time.Duration {
-	if round > slowRound {
-		return LeaseLength / 5
-	}
-	return LeaseLength / 3
 }
 
 // Connected restarts overdue renewals when a connection to a voter has opened. Their requests were likely lost with
@@ -268,7 +274,7 @@ func (l *Leases) Connected(m crdt.MachineID) {
 	}
 	for _, id := range turn.SortedKeys(l.all) {
 		s := l.all[id]
-		if !s.held || s.until-v.clock.Boot > LeaseLength/3 {
+		if !s.held || s.until-v.clock.Boot > s.last.Length/3 {
 			continue
 		}
 		a := v.attempts[LeaseKey(id)]
@@ -279,12 +285,15 @@ func (l *Leases) Connected(m crdt.MachineID) {
 		if a != nil {
 			v.end(a)
 		}
-		s.next = v.clock.Now
+		s.next = 0
 	}
 }
 
+// leastWait is the shortest pause between two attempts to take another machine's lease.
+const leastWait = 50 * time.Millisecond
+
 // wait schedules the next attempt while another machine has the lease.
-func (l *Leases) wait(s *lease, value []byte, g grant) {
+func (l *Leases) wait(s *lease, value []byte, g grant, told expiry) {
 	s.held = false
 	first := s.other == nil
 	s.note(value, l.voting.clock.Boot)
@@ -295,29 +304,37 @@ func (l *Leases) wait(s *lease, value []byte, g grant) {
 	if g.Holder == l.voting.self {
 		s.why = "the lease is from before this machine's reboot, or a clone of this machine holds it; the pod starts when it expires"
 	}
-	left := s.read + g.Length + g.Length/10 - l.voting.clock.Boot
+
+	left := l.remaining(s, value, g, told)
 	if first {
-		left = 0 // the holder may be releasing it
+		left = min(left, LeaseLength/30) // the holder may be releasing it
 	}
-	s.next = l.voting.clock.Now.Add(min(max(left, LeaseLength/30), LeaseLength/3))
+	s.next = l.voting.clock.Boot + min(max(left, leastWait), LeaseLength/3)
 }
 
 // tell reports the state of the lease to the guard and to the step, through the driver.
 func (l *Leases) tell(s *lease) {
-	g := host.Lease{ID: s.id, Held: s.held && l.voting.clock.Boot < s.until, Fence: s.fence, Until: s.until, Why: s.why, Taken: s.ticket != nil && s.ticket.taken}
-	l.holders.Tell(g)
+	l.holders.Tell(host.Lease{
+		ID: s.id, Held: s.held && l.voting.clock.Boot < s.until, Fence: s.last.Fence, Tenure: s.last.Tenure, Until: s.until,
+		Why: s.why, Taken: s.ticket != nil && s.ticket.taken,
+	})
 	l.tellFollowers(s)
 }
 
-// NextWake returns the time of the next attempt.
-func (l *Leases) NextWake() time.Time {
-	var next time.Time
-	for _, w := range l.watches {
-		next = turn.Earliest(next, w.next)
+// NextWake returns the time of the next attempt, or of the next end of a lease.
+func (l *Leases) NextWake() (next time.Time) {
+	clock := l.voting.clock
+	wake := func(at time.Duration) {
+		if clock.Boot > 0 && at < math.MaxInt64 {
+			next = turn.Earliest(next, clock.Now.Add(max(at-clock.Boot, time.Millisecond)))
+		}
 	}
 	for _, s := range l.all {
 		if !s.busy {
-			next = turn.Earliest(next, s.next)
+			wake(s.next)
+		}
+		if !s.lapsed {
+			wake(l.deadline(s))
 		}
 	}
 	return next

@@ -25,7 +25,7 @@ func TestAConnectionRestartsOnlyOldRounds(t *testing.T) {
 		v := New(Config{Clock: clock}, core)
 		v.set = identity.VoterSet{Epoch: 1, Seats: []identity.Seat{{Machine: voter}}}
 		l := NewLeases(v, nil)
-		l.all["pod"] = &lease{id: "pod", held: true, busy: true, until: clock.Boot + time.Second}
+		l.all["pod"] = &lease{id: "pod", held: true, busy: true, last: grant{Length: LeaseLength}, until: clock.Boot + time.Second}
 		ended := false
 		v.attempts[LeaseKey("pod")] = &attempt{
 			key: LeaseKey("pod"), until: clock.Now.Add(attemptTime - age), done: func(*attempt) { ended = true },

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -28,6 +27,8 @@ type acceptor struct {
 	// accepted is the reading of the boot-time clock when a value was last accepted; zero if that
 	// was before this start.
 	accepted time.Duration
+	// reserved is the reading of that clock until which a lease in the register may be in use, by the requests since this start.
+	reserved time.Duration
 	// others is the counter of the last promise to a machine other than that of the current one.
 	others uint64
 }
@@ -133,11 +134,10 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 // memberMay reports whether a machine with the rank member may make a proposal: for an object that is placed on it, or for a lease
 // that it holds. It needs that lease until the object has left. An unreadable lease would block all later holders.
 func memberMay(v *Voting, from crdt.MachineID, m wire.Propose) bool {
-	isLease := strings.HasPrefix(m.Key, LeaseKey(""))
-	if _, err := decodeGrant(m.Request.Value); m.Key == votersKey || (isLease && err != nil) {
+	if _, err := decodeGrant(m.Request.Value); m.Key == votersKey || (isLease(m.Key) && err != nil) {
 		return false
 	}
-	if a := v.registers[m.Key]; a != nil && isLease {
+	if a := v.registers[m.Key]; a != nil && isLease(m.Key) {
 		if g, err := decodeGrant(a.Value); err == nil && g.Holder == from {
 			return true
 		}
@@ -175,6 +175,9 @@ func (v *Voting) answer(key string, req quorum.Request) (wire.Answered, bool) {
 		v.Touch()
 	}
 	out := wire.Answered{Key: key, Reply: reply}
+	if reply.OK && isLease(key) {
+		out.Vote = v.timeLease(a, req)
+	}
 	if reply.OK && p.set.Epoch > 0 {
 		out.Vote = identity.SignVote(v.key, v.trust.Cluster(), wire.AppendBallot(nil, req.Ballot), p.set.ID()).Signature
 	}

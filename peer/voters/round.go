@@ -19,6 +19,8 @@ type attempt struct {
 	done  func(*attempt)
 	// votes holds the signatures of the voters that accepted the next voter set.
 	votes map[crdt.MachineID][]byte
+	// expiry sums up the promises for the register of a lease.
+	expiry expiry
 }
 
 // attemptTime is the timeout of a round. Its requests are repeated once before that.
@@ -62,6 +64,9 @@ func (v *Voting) take(a *attempt, from crdt.MachineID, m wire.Answered) {
 	// A demoted voter could claim to have accepted a set in which it keeps its seat, and the round would have to complete that one.
 	if a.key == votersKey && m.Reply.Phase == quorum.Prepare && v.trust.Untrusted(from) && managersSuffice(v) {
 		return
+	}
+	if a.round.Request().Phase == quorum.Prepare && m.Reply.Phase == quorum.Prepare && m.Reply.OK && m.Reply.Ballot == a.round.Ballot() {
+		a.expiry.add(m.Vote)
 	}
 	if a.round.Take(from, m.Reply) {
 		v.ask(a)

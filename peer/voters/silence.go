@@ -7,9 +7,10 @@ import (
 	"starling.dev/starling/peer/wire"
 )
 
-// askEvery is the interval at which the voters are asked about a silent machine that blocks
-// something. voteTTL is the time for which an answer is valid.
+// The voters are asked about a silent machine that blocks something. They notice it at about the same time as this machine, so the
+// pause doubles from firstAsk to askEvery. voteTTL is the time for which an answer is valid.
 const (
+	firstAsk = 125 * time.Millisecond
 	askEvery = 2 * time.Second
 	voteTTL  = 6 * time.Second
 )
@@ -17,6 +18,7 @@ const (
 // inquiry holds the voters' answers about one machine.
 type inquiry struct {
 	asked time.Time
+	pause time.Duration           // after that question
 	votes map[crdt.MachineID]vote // last answer of each voter
 }
 
@@ -50,7 +52,7 @@ func (s *Silence) IsVoter(id crdt.MachineID) bool { return s.voting.Lists(id) }
 
 // Forget drops the votes about a machine, since its liveness has changed, as seen from here.
 func (s *Silence) Forget(id crdt.MachineID) {
-	clear(s.about(id).votes)
+	delete(s.inquiries, id)
 	s.CountVoters()
 }
 
@@ -66,14 +68,15 @@ func (s *Silence) Silent(id crdt.MachineID) (silent bool, yes, of int) {
 	return yes > len(set.Seats)/2, yes, len(set.Seats)
 }
 
-// Ask asks every voter about a silent machine that something waits for, at most once per askEvery.
+// Ask asks every voter about a silent machine that something waits for, unless [Silence.NextAsk] is still to come.
 // It reports whether this machine's own vote changed the verdict.
 func (s *Silence) Ask(id crdt.MachineID) (verdict bool) {
 	v := s.voting
 	if v.core.Alive(id) || v.clock.Now.Before(s.NextAsk(id)) {
 		return false
 	}
-	s.about(id).asked = v.clock.Now
+	q := s.about(id)
+	q.asked, q.pause = v.clock.Now, min(max(2*q.pause, firstAsk), askEvery)
 	for _, seat := range v.set.Seats {
 		if seat.Machine != v.self {
 			v.core.Send(seat.Machine, wire.Ask{Nonce: v.random.Uint64(), Machine: id, Epoch: v.set.Epoch})
@@ -86,7 +89,7 @@ func (s *Silence) Ask(id crdt.MachineID) (verdict bool) {
 
 // NextAsk returns when the voters may be asked about a machine again.
 func (s *Silence) NextAsk(id crdt.MachineID) time.Time {
-	next := s.about(id).asked.Add(askEvery)
+	next := s.about(id).asked.Add(s.about(id).pause)
 	if until := s.Reprieve(); until.After(next) {
 		return until
 	}

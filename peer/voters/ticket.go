@@ -50,7 +50,7 @@ func (l *Leases) askTicket(s *lease) {
 		return t.claim, nil
 	}, func(a *attempt) {
 		if a.round.State() != quorum.Chosen || l.all[s.id] != s {
-			l.answered(s, a.round, 0)
+			l.answered(s, a, l.voting.clock.Boot)
 			return
 		}
 		s.held, s.until, t.taken = true, math.MaxInt64, !bytes.Equal(a.round.Value(), t.claim) // it stays busy, since there is nothing to renew

@@ -47,7 +47,9 @@ type Voting struct {
 	token uint64
 	// ready is the last set in which this machine voted. Its registers are complete up to that set.
 	// Zero means that it never was a voter.
-	ready     crdt.ID
+	ready crdt.ID
+	// entered is the reading of the boot-time clock when it began to vote in that set; zero if that was before this start.
+	entered   time.Duration
 	registers map[string]*acceptor
 	// copied holds the previous voters whose registers are merged, or that have adopted a reset. left is
 	// the reading of the boot-time clock when a machine last did so, this one included.
@@ -183,7 +185,7 @@ func (v *Voting) begin(joined bool) {
 
 func (v *Voting) becomeReady() {
 	v.tidy()
-	v.ready = v.id
+	v.ready, v.entered = v.id, v.clock.Boot
 	v.core.Save(keyReady, v.ready[:])
 	v.Touch()
 }

@@ -15,7 +15,8 @@ type Propose struct {
 	Request quorum.Request
 }
 
-// Answered is a voter's reply. Vote is its signature if it accepted the next voter set.
+// Answered is a voter's reply. Vote is its signature if it accepted the next voter set. In a promise for the register of a lease, Vote
+// is the time for which the lease may still be in use: nanoseconds as a uvarint. Versions before 0.4.0 leave that out.
 type Answered struct {
 	Key   string
 	Reply quorum.Reply

@@ -26,6 +26,8 @@ type Opener struct {
 	Scanned   *atomic.Bool // whether the startup scan has finished in this process
 	Namespace string       // see daemon.Config
 	LogBudget int64        // likewise
+	// Unfreezing returns [peer.Recovery.Unfreezing]. Optional.
+	Unfreezing func() []string
 
 	opened bool
 }
@@ -55,6 +57,9 @@ func (o *Opener) Open(context.Context) (*peer.Core, peer.Disk, error) {
 	rec := peer.Recovery{
 		AuthRecords: log.Len(), Unscanned: !o.Scanned.Load(),
 		Recovery: replica.Recovery{Local: map[string][]byte{}, Witness: disk.witness.read()},
+	}
+	if o.Unfreezing != nil {
+		rec.Unfreezing = o.Unfreezing()
 	}
 	if err := o.readLocal(&rec); err != nil {
 		return nil, nil, err

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/turn"
 )
 
 // Config configures a [Mesh]. All fields but Advertise are required.
@@ -53,11 +54,13 @@ type Mesh struct {
 	book addressBook
 	// fellSilent has capacity 1: a member has fallen silent since the last round of knocks.
 	fellSilent chan struct{}
+	// lost has the members that have stopped answering probes. Its capacity is the number of watched ones.
+	lost chan crdt.MachineID
 }
 
 // Build completes a zero Mesh. The parts that a mesh needs also need it, so they may get its methods earlier, but not call them.
 func (g *Mesh) Build(cfg Config) (err error) {
-	g.cfg, g.fellSilent = cfg, make(chan struct{}, 1)
+	g.cfg, g.fellSilent, g.lost = cfg, make(chan struct{}, 1), make(chan crdt.MachineID, turn.MaxLinks)
 	log := g.cfg.Logger.With("part", "gossip")
 	redeemer := admission.Redeemer{Core: g.cfg.Core, Key: g.cfg.Home.Key, Log: g.cfg.Logger}
 	table := g.cfg.Home.Peers()

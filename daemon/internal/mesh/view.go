@@ -24,7 +24,7 @@ func (g *Mesh) member(m gossip.Member) {
 	if m.ID == g.cfg.Home.ID() {
 		return
 	}
-	g.post(peer.Membership{Machine: m.ID, Alive: m.Alive})
+	g.post(peer.Membership{Machine: m.ID, Alive: m.Alive, Early: m.Early})
 	if !m.Alive {
 		wake.Signal(g.fellSilent)
 	}
@@ -50,11 +50,4 @@ func (g *Mesh) RotateView(ctx context.Context) error {
 		g.choosePeers()
 	}
 	return nil
-}
-
-// Lost tells the neighbours about a member that has stopped answering. In a small cluster, they all watch it themselves.
-func (g *Mesh) Lost(id crdt.MachineID) {
-	if len(g.Membership.Members()) > turn.MaxLinks {
-		gossip.SpreadLoss(g.Transport, id)
-	}
 }

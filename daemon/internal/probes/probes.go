@@ -37,7 +37,9 @@ type Config struct {
 	Mask func(ctx context.Context, key api.Key, podID string) (mask.Mask, bool)
 	// Sleep returns the sleep of a pod's sidecars, or of its other containers. Optional.
 	Sleep func(podID string, sidecars bool) Sleep
-	Log   *slog.Logger
+	// Freezes returns the freezes of a leased pod. Optional.
+	Freezes func(podID string) oci.Freezes
+	Log     *slog.Logger
 }
 
 // Sleep is the sleep state of some containers of a pod.
@@ -58,6 +60,9 @@ type Prober struct{ cfg Config }
 func New(cfg Config) *Prober {
 	if cfg.Sleep == nil {
 		cfg.Sleep = func(string, bool) Sleep { return Sleep{} }
+	}
+	if cfg.Freezes == nil {
+		cfg.Freezes = func(string) oci.Freezes { return oci.Freezes{} }
 	}
 	return &Prober{cfg}
 }
@@ -214,7 +219,7 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 		if !ok || !wake.After(ctx, time.Until(at)) {
 			return
 		}
-		err := p.ask(ctx, w, probe)
+		err := p.askThawed(ctx, w, probe)
 		if ctx.Err() != nil || p.slept(w) {
 			return // the answer may be that of a container that was stopped
 		}
@@ -233,6 +238,26 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 		}
 		if report.Dead {
 			p.end(ctx, w, report, now)
+		}
+	}
+}
+
+// thawPoll is the pause between two looks at a frozen pod.
+const thawPoll = 100 * time.Millisecond
+
+// askThawed runs a probe. If it fails because the pod is frozen meanwhile, it runs again after the thaw.
+func (p *Prober) askThawed(ctx context.Context, w watch, probe pod.Probe) error {
+	for {
+		began := oci.BootTime()
+		err := p.ask(ctx, w, probe)
+		if err == nil || !p.cfg.Freezes(w.id).FrozenAfter(began) {
+			return err
+		}
+
+		for p.cfg.Freezes(w.id).IsFrozen() {
+			if !wake.After(ctx, thawPoll) {
+				return ctx.Err()
+			}
 		}
 	}
 }

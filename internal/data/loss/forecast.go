@@ -78,9 +78,6 @@ type Facts struct {
 	Carried []Link
 }
 
-// detection is about how long the others take to notice that a machine is dead, and to agree on it.
-const detection = 10 * time.Second
-
 // Predict returns the forecast for the loss of some machines. It must be called in the core.
 func Predict(c *peer.Core, lost []string, facts Facts) Forecast {
 	f := Forecast{Lost: lost, AllVoters: len(c.Voters().Seats)}

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -14,8 +15,10 @@ import (
 	"starling.dev/starling/peer/voters"
 )
 
-// leaseEnd is how long a successor waits for the lease of a dead machine.
-const leaseEnd = voters.LeaseLength + 2*time.Second
+// leaseEnd returns about how long after a machine's loss a successor has the lease of an object there.
+func leaseEnd(f api.Fields) time.Duration {
+	return voters.LengthFor(f.Duration("spec.grace")) + time.Second
+}
 
 const podKind = "Pod"
 
@@ -113,9 +116,9 @@ func (p *prediction) pods() {
 		case !p.after.majority:
 			p.say(about(o, Waits, noMajority))
 		default:
-			m := &mover{pods: []*lifecycle.Object{o}, after: detection + o.Fields.Duration("spec.grace")}
+			m := &mover{pods: []*lifecycle.Object{o}, after: grace.Wait(o.Fields.Duration("spec.grace"), grace.IsShort(o.Fields))}
 			if isLeased(o) {
-				m.after = max(m.after, detection+leaseEnd)
+				m.after = max(m.after, leaseEnd(o.Fields))
 			}
 			p.movers = append(p.movers, m)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -22,10 +23,7 @@ func (p *prediction) volumes() {
 		outlook := volume.OutlookOf(p.after, pod.Pods{}, o)
 		heir, why := p.heir(outlook)
 		pods := slices.DeleteFunc(outlook.Pods, func(o *lifecycle.Object) bool { return !p.follows(o) })
-		after := detection + max(outlook.Grace, leaseEnd)
-		if heir != "" && p.after.Member(heir).Untrusted { // a member may not read the lease during the grace
-			after = detection + outlook.Grace + leaseEnd
-		}
+		after := failoverTime(outlook)
 		for _, v := range outlook.Volumes {
 			seen[v.Key] = true
 			if heir != "" {
@@ -43,6 +41,16 @@ func (p *prediction) volumes() {
 			p.say(about(user, Waits, "its volumes wait"))
 		}
 	}
+}
+
+// failoverTime returns about how long after the loss of their home some volumes have a new one.
+func failoverTime(o volume.Outlook) time.Duration {
+	isEarly := slices.ContainsFunc(o.Volumes, func(v volume.State) bool { return grace.IsShort(v.Fields) })
+	after := grace.Wait(o.Grace, isEarly)
+	for _, v := range o.Volumes {
+		after = max(after, leaseEnd(v.Fields))
+	}
+	return after
 }
 
 // delay describes the wait of volumes for a dead peer on a machine that runs, or returns "" if they would not wait.
@@ -86,7 +94,7 @@ func (p *prediction) heir(o volume.Outlook) (machine, why string) {
 	for _, machine := range o.Heirs {
 		unusable := func(v volume.State) bool {
 			at, exists := p.facts.Copies[v.Key][machine]
-			return !v.Claim.Sync && p.facts.Copies != nil && (!exists || p.after.Now().Add(detection).Sub(at) > volume.MaxLoss(v.Fields))
+			return !v.Claim.Sync && p.facts.Copies != nil && (!exists || p.after.Now().Add(grace.Usual).Sub(at) > volume.MaxLoss(v.Fields))
 		}
 		if !slices.ContainsFunc(o.Volumes, unusable) {
 			return machine, ""

@@ -20,7 +20,7 @@ func daemonRules() []Rule {
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
-			"peer", "peer/engine", "peer/registry", "peer/turn",
+			"peer", "peer/engine", "peer/registry", "peer/turn", "internal/spec/grace",
 		}},
 	}
 }
@@ -46,7 +46,7 @@ func daemonPartRules() []Rule {
 		{Of: "daemon/internal/mesh", Own: []string{
 			"api", "api/v1", "crdt", "daemon/internal/admission", "daemon/internal/home", "gossip", "gossip/join", "identity",
 			"internal/auth/login", "netstack/clat", "netstack/linux", "oci/imagestore", "peer", "peer/turn", "peer/wire", "server",
-			"upgrade", "volumes", "internal/diagnose/inspect", "kinds/volume", "peer/engine",
+			"upgrade", "volumes", "internal/diagnose/inspect", "kinds/volume", "peer/engine", "internal/spec/grace",
 		}},
 		{Of: "daemon/internal/placed", Own: []string{
 			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/mask", "internal/logs",

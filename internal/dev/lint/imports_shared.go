@@ -126,6 +126,7 @@ func dataRules() []Rule {
 		{Of: "internal/data/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
 		{Of: "internal/data/loss", Own: []string{
 			"api", "internal/diagnose/finding", "internal/spec/lookup", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
+			"internal/spec/grace",
 		}},
 		{Of: "internal/data/loss/inquiry", Own: []string{
 			"api", "api/v1", "internal/data/loss", "internal/diagnose/finding", "internal/machine/sources", "internal/spec/wire", "peer",

@@ -20,12 +20,19 @@ type Complete interface {
 	lifecycle.Starts
 	lookup.Indexer
 	Levels
+	Leases
 }
 
 // Levels is the part of a cluster that saves reading all machines.
 type Levels interface {
 	// UpToDate reports whether no machine is below the latest level of features.
 	UpToDate() bool
+}
+
+// Leases is the part of a view that knows the leases of this machine.
+type Leases interface {
+	// Lapsed reports whether a pod's guard has stopped its containers, since a lease has run out.
+	Lapsed(podID string) bool
 }
 
 // Advisor is the part of a view that has conclusions from measurements. A view without it gives no advice.
@@ -38,6 +45,12 @@ type Advisor[T any] interface {
 func UpToDate(v lifecycle.View) bool {
 	levels, ok := v.(Levels)
 	return ok && levels.UpToDate()
+}
+
+// Lapsed calls [Leases]. Without that it returns false.
+func Lapsed(v lifecycle.View, podID string) bool {
+	leases, ok := v.(Leases)
+	return ok && leases.Lapsed(podID)
 }
 
 // Others returns the view's [lifecycle.Others]. Without that, every object counts as up, so a pod waits for no requirement.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
@@ -60,7 +61,7 @@ func StopTime(c lifecycle.Cluster, pod *lifecycle.Object) time.Duration {
 
 // SilentFor reports whether a machine has been silent for some time. If that time is still to come, the caller is evaluated again then.
 func SilentFor(c lifecycle.Cluster, m lifecycle.Member, d time.Duration) bool {
-	if due := m.Since.Add(d); !m.Alive && !m.Removed && d > 0 && c.Now().Before(due) {
+	if due := grace.End(m, d); !m.Alive && !m.Removed && d > 0 && c.Now().Before(due) {
 		c.WakeAt(due)
 		return false
 	}

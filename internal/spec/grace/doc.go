@@ -1,0 +1,5 @@
+// Package grace says when the grace of a pod or a volume ends, after its machine has fallen silent.
+//
+// Gossip needs about 7 s to find a machine silent. One that has an object with a short grace is given up sooner: when its peer has
+// answered no probe for [Doubt], and its kernel no knock for [Knocking] more. Start with [End].
+package grace
