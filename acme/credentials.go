@@ -23,32 +23,41 @@ type credentials struct {
 
 // credentials reads the secrets. If a value is missing or malformed, the error has the code [api.ValueMissing].
 func (c Client) credentials(ctx context.Context, want host.Certificate) (login credentials, err error) {
-	r := valueReader{secrets: c.Secrets, secret: want.Secret}
+	r := valueReader{secrets: c.Secrets, secret: want.Secret, user: "the order"}
+	var binding protocol.EAB
 	if want.EABSecret != "" {
 		r.secret.Name = want.EABSecret
-		login.binding.KeyID = r.required(ctx, "keyID")
-		login.binding.MACKey = base64.RawURLEncoding.EncodeToString(r.binary(ctx, "hmacKey"))
+		binding.KeyID = r.required(ctx, "keyID")
+		binding.MACKey = base64.RawURLEncoding.EncodeToString(r.binary(ctx, "hmacKey"))
 	}
 
 	r.secret.Name = want.DNS.Secret
+	login = r.dnsLogin(ctx, want.DNS.Provider)
+	login.binding = binding
+	return login, r.err
+}
+
+// dnsLogin reads the credentials of a DNS provider.
+func (r *valueReader) dnsLogin(ctx context.Context, provider string) (login credentials) {
 	switch {
-	case want.DNS.Provider == host.DNSCloudflare:
+	case provider == host.DNSCloudflare:
 		login.token = r.required(ctx, "token")
-	case want.DNS.Provider == host.DNSRFC2136:
+	case provider == host.DNSRFC2136:
 		login.key = dns01.TSIG{Name: r.required(ctx, "keyName"), Key: r.binary(ctx, "key"), Algorithm: r.optional(ctx, "algorithm")}
 		if !login.key.KnownAlgorithm() {
 			r.fail("the value algorithm of %s must be hmac-sha1, hmac-sha224, hmac-sha256, hmac-sha384 or hmac-sha512", r.secret)
 		}
-	case want.DNS.Secret != "":
+	case r.secret.Name != "":
 		login.user, login.password = r.required(ctx, "username"), r.required(ctx, "password")
 	}
-	return login, r.err
+	return login
 }
 
 // valueReader reads values of a secret, and keeps the first error. No error quotes a value.
 type valueReader struct {
 	secrets Secrets
 	secret  api.Key
+	user    string // of the values, for errors
 	err     error
 }
 
@@ -68,7 +77,7 @@ func (r *valueReader) optional(ctx context.Context, name string) (value string) 
 func (r *valueReader) required(ctx context.Context, name string) string {
 	value := r.optional(ctx, name)
 	if value == "" {
-		r.fail("the order needs the value %s of %s, which does not exist", name, r.secret)
+		r.fail("%s needs the value %s of %s, which does not exist", r.user, name, r.secret)
 	}
 	return value
 }

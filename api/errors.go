@@ -55,6 +55,8 @@ const (
 	QuotaExceeded       = "QuotaExceeded"
 	RateLimited         = "RateLimited"
 	ReadinessFailed     = "ReadinessFailed"
+	RecordsFailed       = "RecordsFailed"
+	RecordsRemain       = "RecordsRemain"
 	Refused             = "Refused"
 	PoolExhausted       = "PoolExhausted"
 	PortInUse           = "PortInUse"
@@ -195,6 +197,10 @@ var codes = []Code{
 		"Retry-After is obeyed for up to 48 hours.",
 		"Wait: the step is retried when the server allows it. For images, a login or a mirror takes effect at once."},
 	{ReadinessFailed, "A container is running, but its readiness probe fails.", "Read the container's output with `peer logs`, and try the probe's port with `peer forward`."},
+	{RecordsFailed, "A site's DNS records could not be read or changed. They stay as they are, also if a machine is lost.",
+		"Check that the machines reach the DNS provider, and that the credentials in dns.secret may change the zones of the hosts."},
+	{RecordsRemain, "A drain waits, since a site can't take the machine out of its DNS records.",
+		"Ask `peer why` about the site, or go on regardless with `peer machine drain --ignore-dns`."},
 	{Refused, "The machine does not have enough free capacity for the pod that was placed on it.", "Nothing: the pod is placed on another machine. If no machine fits, free some capacity."},
 	{RegistryUnreachable, "The registry of the image does not answer. A pull resumes after 30 seconds without data. A failed one is " +
 		"retried after a pause that doubles from a second to ten minutes.",

@@ -25,7 +25,7 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.List("nvidia.com/gpu=0:1", "gpu:2")
 	case "spec.host":
 		return api.List("pid")
-	case "spec.network.nameservers":
+	case "spec.network.nameservers", "spec.publicAddresses":
 		return api.List("192.0.2.53")
 	case "spec.metrics.allow":
 		return api.List("192.0.2.0/24", "namespace/ops")

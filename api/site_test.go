@@ -12,7 +12,7 @@ import (
 func fitSite(t *rapid.T, f api.Fields) {
 	f["spec.hosts"] = api.List("shop.example.com", "*.example.com")
 	for path := range f {
-		if api.Below(path, "spec.tls") {
+		if api.Below(path, "spec.tls") || api.Below(path, "spec.dns") {
 			delete(f, path)
 		}
 	}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"path/filepath"
 	"sync/atomic"
 
@@ -21,6 +22,7 @@ import (
 	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/daemon/internal/syncports"
 	"starling.dev/starling/daemon/internal/tunnels"
+	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/shares"
@@ -185,6 +187,7 @@ func (d *Daemon) connect(context.Context) error {
 		Device: d.tunnels, Cluster: d.facts.Cluster, Links: d.mesh.Paths(), Trust: d.verifier.Snapshot,
 		Members: d.mesh.Membership.Members, Ping: d.mesh.Transport.Ping,
 	}
+	d.facts.Public = func() []netip.Addr { return gossip.OutsideAddrs(d.mesh.Membership) }
 	d.inventory = inventory.Watcher{
 		Advertise: d.cfg.Advertise, Self: d.home.SelfKey, Facts: d.facts, Core: d.core, Network: d.network,
 		Membership: d.mesh.Membership, Log: d.cfg.Logger,

@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/peer"
 )
 
 // buildHost completes the host that the core was built with. It comes last, since steps use most parts.
@@ -26,12 +27,15 @@ func (d *Daemon) buildHost(context.Context) error {
 		return err
 	}
 
+	cluster := d.home.Log.Cluster()
+	values := secrets.Certificates{Core: d.core, Reader: &d.secrets, Apply: d.api.Apply, Started: time.Now()}
 	d.host = machineHost{
 		Versions: secrets.Versions{Core: d.core, Vault: d.vault},
 		Certifier: acme.Client{
-			Secrets:    secrets.Certificates{Core: d.core, Reader: &d.secrets, Apply: d.api.Apply, Started: time.Now()},
+			Secrets:    values,
 			MachineKey: d.home.Key, Servers: d.follower.SiteAddresses, Now: time.Now, Unstored: new(sync.Map), Windows: new(sync.Map),
 		},
+		RecordKeeper: acme.Zones{Secrets: values, Cluster: cluster[:], Majority: d.confirmMajority},
 		network: podnet.New(podnet.Config{
 			Kernel: d.network, NAT64: &d.nat64, Tunnels: d.tunnels, Follower: d.follower, Core: d.core,
 			Cluster: d.facts.Cluster, Cloud: d.facts.Delegated, Log: d.cfg.Logger,
@@ -48,6 +52,12 @@ func (d *Daemon) buildHost(context.Context) error {
 	return nil
 }
 
+// confirmMajority fails unless a majority of the voters answers. The swap changes nothing.
+func (d *Daemon) confirmMajority(ctx context.Context) error {
+	_, err := peer.Swap{Register: "majority"}.Do(ctx, d.core)
+	return err
+}
+
 // machineHost gives steps access to this machine.
 type machineHost struct {
 	secrets.Versions
@@ -55,6 +65,7 @@ type machineHost struct {
 	host.Refresher
 	host.Syncer
 	stephost.ContainerRecords
+	stephost.RecordKeeper
 	alert.Sender
 	runtime  *oci.Runtime
 	network  host.Network

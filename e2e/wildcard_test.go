@@ -69,6 +69,12 @@ func TestAWildcardCertificateByDNS(t *testing.T) {
 func relayInto(t *testing.T, within func(func() error) error, address string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
+	relayFrom(t, l, within, address)
+	return l.Addr().String()
+}
+
+// relayFrom leads the connections of a listener to an address, in the network namespace in which within calls its argument.
+func relayFrom(t *testing.T, l net.Listener, within func(func() error) error, address string) {
 	t.Cleanup(func() { l.Close() })
 
 	go func() {
@@ -82,5 +88,4 @@ func relayInto(t *testing.T, within func(func() error) error, address string) st
 			go func() { io.Copy(from, to); from.Close() }()
 		}
 	}()
-	return l.Addr().String()
 }

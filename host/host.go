@@ -327,14 +327,10 @@ type MachineFacts struct {
 	Listening map[uint16]string
 	// PoolAddresses are the addresses of pools that the machine answers for, sorted.
 	PoolAddresses []netip.Addr
-	Upgrade       Upgrade
-	Shutdown      Shutdown
-}
-
-// Upgrade is the state of a machine's last upgrade. It is zero if there was none.
-type Upgrade struct {
-	Request       int64
-	Phase, Reason string
+	// PublicAddresses are those at which the internet may reach the machine, at most one of each IP family.
+	PublicAddresses []netip.Addr
+	Upgrade         Upgrade
+	Shutdown        Shutdown
 }
 
 // Do converts a step's action that takes a [Host] into one for the engine, which does not know the

@@ -29,6 +29,7 @@ type simHost struct {
 	stephost.NoAlerts
 	stephost.NoCertificates
 	stephost.NoInspector
+	stephost.NoRecords
 	stephost.NoSleep
 	stephost.NoTunnels
 

@@ -57,6 +57,16 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		return f
 	}
 
+	if step.Step == stepUnlisted && step.Message != "" && of.Eval.Silent == "" {
+		f.Sentence = fmt.Sprintf("%s: the drain waits, since %s", of.Object.Key, step.Message)
+		advice := "Wait, or go on at once with %s."
+		if step.Code == api.RecordsRemain {
+			advice = "Ask `peer why` about that site, or go on regardless with %s."
+		}
+		f.Remedy = finding.Run(advice, "peer machine drain --ignore-dns "+of.Object.Key.Name)
+		return f
+	}
+
 	if step.Step == api.TargetDrained && step.For == "" && step.Message != "" {
 		f.Sentence = fmt.Sprintf("%s: %s", of.Object.Key, step.Message)
 		f.Remedy = finding.Advise("Wait. An address of a pool moves when its transfers have ended, or after two minutes.")

@@ -22,7 +22,7 @@ import (
 	"starling.dev/starling/host"
 )
 
-// Kind returns the kind Machine. A drained machine runs the same steps as a ready one. The
+// Kind returns the kind Machine. A drained machine runs all steps of a ready one. The
 // scheduler keeps pods away from it.
 func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
@@ -40,9 +40,10 @@ func Kind() lifecycle.Kind {
 
 // derive adds the routes only while a peer of an earlier release expects them among the reads of the step routes. Each join and each
 // move of a pod then makes every machine write a result. Otherwise the engine passes them to the step as it runs it.
+// Sites keep DNS records only without such a peer.
 func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	if features.Behind(c, features.Scale) == "" {
-		return nil
+		return deriveListing(o, c)
 	}
 	return c.Routes(o.Key.Name)
 }
@@ -59,7 +60,7 @@ func inventory() lifecycle.Loop {
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
 				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
-				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses,
+				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses, maintenance.FieldFoundPublic,
 			},
 			Timeout: 10 * time.Second,
 			Do:      stephost.Do(probe),
@@ -93,7 +94,8 @@ func probe(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 		out["status.upgrade.request"], out["status.upgrade.phase"], out["status.upgrade.reason"] = api.Int(u.Request), api.Str(u.Phase), api.Str(u.Reason)
 	}
 	maintenance.Announce(out, inv.Shutdown)
-	reportPoolAddresses(out, inv.PoolAddresses)
+	reportAddresses(out, fieldPoolAddresses, inv.PoolAddresses)
+	reportAddresses(out, maintenance.FieldFoundPublic, inv.PublicAddresses)
 	if inv.Delegated {
 		out["status.delegated"] = api.Bool(true)
 	}
@@ -251,7 +253,7 @@ func readiness() lifecycle.Loop {
 			Outputs:  []string{"status.ready"},
 			Timeout:  5 * time.Second,
 			Decide:   machineReady,
-		}},
+		}, unlisted()},
 	}
 }
 

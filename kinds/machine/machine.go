@@ -2,6 +2,7 @@ package machine
 
 import (
 	"net/netip"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
@@ -26,7 +27,7 @@ var table = api.Table{
 		"At a shutdown, its pods leave their services and stop, each after those that depend on it, and its volumes send a last " +
 		"copy. After 5 minutes no pod waits for another, and after 12 the rest are killed. Their grace begins only when the machine " +
 		"is silent. Shut down the voters last, since pods with failover are killed without a majority.",
-	Fields: append([]api.Field{
+	Fields: slices.Concat([]api.Field{
 		{Path: "spec.labels.*", Type: api.TypeString,
 			Doc: "The value of one label. Pods require it with spec.require. Voters and new copies of volumes spread by the label zone."},
 		{Path: "spec.reserve.cpu", Type: api.TypeCPU, Default: `"0"`,
@@ -112,7 +113,7 @@ var table = api.Table{
 			Doc: "The largest packet that the tunnels can carry."},
 		{Path: "status.ready", Type: api.TypeBool, Owner: LoopReadiness,
 			Doc: "Whether the machine can accept pods."},
-	}, metricsFields...),
+	}, metricsFields, recordFields),
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
 		{Path: "spec.labels", Doc: "Labels that pods can require."},
@@ -130,6 +131,7 @@ var table = api.Table{
 	},
 	Rules: func(_ *api.Catalog, f api.Fields, add api.Report) {
 		checkMetrics(f, add)
+		checkPublic(f, add)
 		if s := f.String("spec.address"); f.Has("spec.address") {
 			if _, err := netip.ParseAddr(s); err != nil {
 				add("spec.address", "%q is not an IP address; write one without port or prefix length, as in 192.0.2.7 or 2001:db8::7", s)

@@ -10,13 +10,14 @@ import (
 // fieldPoolAddresses lists the addresses of pools that a machine answers for. Its drain waits until it has handed them over.
 const fieldPoolAddresses = "status.loops.inventory.poolAddresses"
 
-func reportPoolAddresses(out lifecycle.Outputs, addresses []netip.Addr) {
+// reportAddresses adds a list to the outputs of the inventory, unless it is empty.
+func reportAddresses(out lifecycle.Outputs, field string, addresses []netip.Addr) {
 	var list []string
 	for _, a := range addresses {
 		list = append(list, a.String())
 	}
 	if len(list) > 0 {
-		out[fieldPoolAddresses] = api.List(list...)
+		out[field] = api.List(list...)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -27,7 +28,8 @@ func vet(r lifecycle.Report) bool {
 	if out.Has("status.prefix") {
 		out["status.prefix"] = api.Str(r.Prefix.String())
 	}
-	delete(out, alias.FieldOverlaps) // it would choose the aliases of all machines
+	delete(out, alias.FieldOverlaps)          // it would choose the aliases of all machines
+	delete(out, maintenance.FieldFoundPublic) // it would send the visitors of sites anywhere
 
 	// Limits on outgoing traffic treat the addresses of machines as outside.
 	a, err := netip.ParseAddr(out.String("status.address"))

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/keyproof"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 )
@@ -22,6 +23,7 @@ func TestAMemberReportsNothingThatHarmsOthers(t *testing.T) {
 		out := api.Fields{
 			"status.prefix": api.Str("fd99::/96"), "status.address": api.Str("fd00:1:2:9::7"), alias.FieldOverlaps: api.List("172.16.0.0/16"),
 			"status.wireguard.key": api.Str("short"), "status.wireguard.port": "1", "status.os": api.Str("Debian"),
+			maintenance.FieldFoundPublic: api.List("203.0.113.9"),
 		}
 		vet(lifecycle.Report{Outputs: out, Prefix: netip.MustParsePrefix(own), Routed: routed})
 		if want := (api.Fields{"status.prefix": api.Str(own), "status.os": api.Str("Debian")}); !maps.Equal(out, want) {

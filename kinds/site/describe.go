@@ -33,6 +33,10 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		clauses = append(clauses, fmt.Sprintf("members serve it only if %s allows them", machines.Key))
 	}
 
+	if addresses := of.Object.Select(fieldPublished).Strings(fieldPublished); len(addresses) > 0 {
+		clauses = append(clauses, "its DNS records lead to "+finding.List(addresses))
+	}
+
 	for _, r := range Routes(f) {
 		var targets []string
 		for _, name := range slices.Sorted(maps.Keys(r.Weights)) {

@@ -45,7 +45,7 @@ func explainer() lifecycle.Explainer {
 			{Code: hostElsewhere, Means: "Another site lists a host that this one covers only by a wildcard, so that site gets the requests."},
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
 			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
-		}, retiredDocs, needDocs, nameDocs, unusedDocs),
+		}, retiredDocs, needDocs, nameDocs, unusedDocs, recordDocs),
 		Findings: findings, Affects: failingInFront, Supports: backends, Cause: cause, Describe: describe, Phase: phase,
 		Observed: true, Everywhere: true,
 	}
@@ -102,7 +102,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 		}
 	}
 	list = duringMaintenance(of.Object, append(list, unmetNeeds(s, of.Object)...))
-	list = append(list, missingErrorPage(s, of.Object)...)
+	list = slices.Concat(list, missingErrorPage(s, of.Object), recordFindings(s, of.Object))
 	list = slices.Concat(list, orderFindings(of.Object), literalPaths(key, of.Object.Fields), withoutShare(of.Object))
 	return slices.Concat(list, takenHosts(s, of.Object), shadowedRoutes(of.Object), reachFindings(s, of.Object))
 }

@@ -117,6 +117,9 @@ func uses(f api.Fields, source api.Key, changed func(string) bool) (effects []st
 	if names(fieldDNSSecret) || names(fieldEABSecret) {
 		effects = append(effects, "the next order of its certificate uses the new values")
 	}
+	if names(fieldRecordsSecret) {
+		effects = append(effects, "the next check of its DNS records uses the new values")
+	}
 	if slices.ContainsFunc(places(f), func(at string) bool { return names(at + ".auth.basic") }) {
 		effects = append(effects, "the next requests need the new passwords")
 	}
@@ -131,7 +134,7 @@ func uses(f api.Fields, source api.Key, changed func(string) bool) (effects []st
 
 // sources implements [lifecycle.Kind.Sources]. It must cover the fields that uses reads.
 func sources(namespace string, f api.Fields) (keys []api.Key) {
-	paths := []string{"spec.tls.secret", fieldDNSSecret, fieldEABSecret}
+	paths := []string{"spec.tls.secret", fieldDNSSecret, fieldEABSecret, fieldRecordsSecret}
 	for _, at := range places(f) {
 		paths = append(paths, at+".auth.basic", at+".https.trust")
 	}

@@ -61,6 +61,9 @@ func reachRules(f api.Fields, add api.Report) {
 
 func reachFindings(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	if !IsInternal(o.Fields) {
+		if o.Fields.Has(fieldRecordsProvider) { // its records follow the machines, or its findings say why they don't
+			return nil
+		}
 		return append(silentEntrances(s, o.Key), pool.Unanswered(s, o.Key, o.Fields.String(fieldPool))...)
 	}
 

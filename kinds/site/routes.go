@@ -37,7 +37,7 @@ func Kind() lifecycle.Kind {
 	}
 }
 
-// sites checks that a site gets the requests for its hosts and that its ports exist, and orders its certificate.
+// sites checks that a site gets the requests for its hosts and that its ports exist, keeps its DNS records, and orders its certificate.
 func sites() lifecycle.Loop {
 	external := servicekind.PoolStep(table.Name)
 	external.If = []string{fieldPool, "pooled"}
@@ -50,7 +50,7 @@ func sites() lifecycle.Loop {
 			Consults: []string{"Deployment", "Service", "Site"},
 			Timeout:  5 * time.Second,
 			Decide:   checkRoutes,
-		}, certificate(), external},
+		}, entrances(), records(), certificate(), external},
 	}
 }
 
@@ -113,6 +113,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	deriveTaken(o, v, fields)
+	deriveEntrances(o, v, fields)
 	for _, e := range ends(o.Fields) {
 		key, ports := portsOf(v, o.Key.Namespace, e.name, e.port)
 		if key == "" {

@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// LoopSites checks where the routes of sites lead, and orders their certificates.
+// LoopSites checks where the routes of sites lead, keeps their DNS records, and orders their certificates.
 const LoopSites = "sites"
 
 // CertificateField is the field of a secret that holds a site's certificate and key.
@@ -44,7 +44,7 @@ var table = api.Table{
 	}, routeFields("spec.routes.*", true), optionFields(), balancerFields, tlsFields(), errorPageFields, maintenanceFields, []api.Field{
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The site's target."},
-	}),
+	}, recordFields),
 	Groups: slices.Concat([]api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
 		{Path: "spec.split", Doc: "Other deployments or services that receive a part of the requests, by name."},
@@ -53,7 +53,7 @@ var table = api.Table{
 		{Path: "spec.routes.*", Key: api.KeyName, Doc: "One route."},
 		{Path: "spec.routes.*.split", Doc: "Other deployments or services that receive a part of the route's requests, by name."},
 		{Path: "spec.routes.*.split.*", Key: api.KeyName},
-	}, optionGroups(), tlsGroups(), []api.Group{
+	}, optionGroups(), tlsGroups(), recordGroups, []api.Group{
 		healthCheckGroup, errorPageGroup, maintenanceGroup,
 		{Path: "status", Doc: "The observed state, which loops write."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the site should reach, and its maintenance."},
@@ -82,6 +82,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	reachRules(f, add)
 	balancerRules(f, add)
 	tlsRules(f, add)
+	recordRules(f, add)
 	errorPageRules(f, add)
 	maintenanceRules(f, add)
 }

@@ -164,7 +164,7 @@ func isWebhook(address string) bool {
 // dnsPrivilege returns why an edit takes the right that equals root, or "". The machines reach servers that no pod does, and
 // a webhook is called in plain HTTP, too.
 func dnsPrivilege(r lifecycle.Edited) string {
-	for _, field := range []string{fieldDNSServer, fieldDNSResolvers} {
+	for _, field := range []string{fieldDNSServer, fieldDNSResolvers, fieldRecordsServer} {
 		if r.After.Has(field) && r.After[field] != r.Before[field] {
 			return fmt.Sprintf("%s makes the machines send requests to the address in %s", r.Key, field)
 		}

@@ -42,7 +42,7 @@ func literalPaths(site api.Key, f api.Fields) (list []finding.Finding) {
 
 // warn implements [lifecycle.Admission.Warn].
 func warn(d *lifecycle.Draft, e lifecycle.Edited) (list []string) {
-	list = slices.Concat(portClashes(d, e), earlierExposures(d, e))
+	list = slices.Concat(portClashes(d, e), earlierExposures(d, e), abandonedRecords(e))
 	if e.Key.Kind != table.Name {
 		return list
 	}

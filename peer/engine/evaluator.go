@@ -81,7 +81,7 @@ func (e *evaluator) derive(t *tracked, v *view) *lifecycle.Object {
 func (e *evaluator) withDerived(kind *registry.Compiled, o *lifecycle.Object, derived api.Fields, v *view) *lifecycle.Object {
 	snap := *o
 	snap.Derived = derived
-	if kind.Table.IsMachine && derived == nil {
+	if kind.Table.IsMachine && len(derived.Keys("cluster.routes")) == 0 {
 		snap.Results = e.router.withRouteCount(o, v)
 	}
 	return &snap

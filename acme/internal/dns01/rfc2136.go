@@ -45,16 +45,27 @@ const clockTolerance = 300
 
 func (p RFC2136) update(ctx context.Context, r Record, change func(*dns.Msg, []dns.RR)) error {
 	header := dns.RR_Header{Name: r.Name, Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: uint32(ttl.Seconds())}
-	update, key := new(dns.Msg).SetUpdate(r.Zone), dns.CanonicalName(p.Key.Name)
+	update := new(dns.Msg).SetUpdate(r.Zone)
 	change(update, []dns.RR{&dns.TXT{Hdr: header, Txt: []string{r.Value}}})
-	update.SetTsig(key, p.Key.algorithm(), clockTolerance, time.Now().Unix())
+
+	_, err := p.Exchange(ctx, update)
+	return err
+}
+
+// Exchange signs and sends a query or an update. An answer with another code than NOERROR comes with an error.
+func (p RFC2136) Exchange(ctx context.Context, m *dns.Msg) (*dns.Msg, error) {
+	key := dns.CanonicalName(p.Key.Name)
+	m.SetTsig(key, p.Key.algorithm(), clockTolerance, time.Now().Unix())
 
 	client := dns.Client{Net: "tcp", Timeout: changeTime, TsigSecret: map[string]string{key: base64.StdEncoding.EncodeToString(p.Key.Key)}}
-	answer, _, err := client.ExchangeContext(ctx, update, withPort(p.Server))
+	answer, _, err := client.ExchangeContext(ctx, m, withPort(p.Server))
 	if answer == nil || answer.Rcode == dns.RcodeSuccess {
-		return err
+		return answer, err
 	}
+	return answer, p.refusal(answer)
+}
 
+func (p RFC2136) refusal(answer *dns.Msg) error {
 	refusal := fmt.Sprintf("%s answers %s", p.Server, dns.RcodeToString[answer.Rcode])
 	switch signature := answer.IsTsig(); {
 	case signature != nil && signature.Error == dns.RcodeBadTime:

@@ -32,6 +32,8 @@ type Facts struct {
 	LAN func() (netip.Prefix, error)
 	// Networks returns the machine's IPv4 networks. Optional.
 	Networks func() ([]netip.Prefix, error)
+	// Public returns the addresses at which the internet may reach the machine.
+	Public func() []netip.Addr
 	// CheckSync fails if the machine can't keep synchronous volumes.
 	CheckSync func() error
 	// Faults returns the latest faults of the container runtime and the disks.
@@ -45,6 +47,8 @@ type Facts struct {
 	Shutdown atomic.Pointer[host.Shutdown]
 	// lanKnown is the LAN's prefix in the last inventory.
 	lanKnown atomic.Pointer[netip.Prefix]
+	// publicKnown has the public addresses in the last inventory.
+	publicKnown atomic.Pointer[[]netip.Addr]
 	// devicesKnown has the devices in the last inventory.
 	devicesKnown atomic.Pointer[deviceList]
 	// listening names the programs on ports that pods want, by port.
@@ -89,6 +93,10 @@ func (f *Facts) Probe(context.Context) (host.MachineFacts, error) {
 	if s := f.Shutdown.Load(); s != nil {
 		m.Shutdown = *s
 	}
+
+	public := f.Public()
+	f.publicKnown.Store(&public)
+	m.PublicAddresses = public
 
 	found := f.listDevices()
 	f.devicesKnown.Store(found)

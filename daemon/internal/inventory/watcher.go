@@ -53,6 +53,15 @@ func (w *Watcher) CheckLAN(ctx context.Context) {
 	}
 }
 
+// checkPublic runs the inventory step again if the public addresses differ from those in the last inventory.
+func (w *Watcher) checkPublic(ctx context.Context) {
+	known, now := w.Facts.publicKnown.Load(), w.Facts.Public()
+	if known != nil && !slices.Equal(*known, now) {
+		w.Log.Info("this machine's public addresses changed", "from", *known, "to", now)
+		w.Core.Post(ctx, engine.Again{Key: w.Self(), Step: "inventory"})
+	}
+}
+
 // SetListening stores which programs listen on ports that pods want. If the answer changed, the inventory step
 // runs again.
 func (w *Watcher) SetListening(ctx context.Context, by map[uint16]string) {
@@ -87,6 +96,7 @@ func (w *Watcher) FollowAddress(ctx context.Context) error {
 		if !w.Advertise.IsValid() {
 			w.setAddress(ctx, w.Membership.Addr().Addr())
 		}
+		w.checkPublic(ctx)
 		if !wake.Tick(ctx, addressRecheck) {
 			return nil
 		}

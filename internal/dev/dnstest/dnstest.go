@@ -119,15 +119,34 @@ func configure(t *testing.T, dir, address string, zones map[string]string) strin
 // TXT returns the sorted values at a name.
 func (s Server) TXT(t *testing.T, name string) (values []string) {
 	t.Helper()
-	answer, _, err := (&dns.Client{Net: "tcp"}).Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeTXT), string(s))
-	check(t, err)
-	for _, record := range answer.Answer {
+	for _, record := range s.ask(t, name, dns.TypeTXT) {
 		if txt, ok := record.(*dns.TXT); ok {
 			values = append(values, strings.Join(txt.Txt, ""))
 		}
 	}
 	slices.Sort(values)
 	return values
+}
+
+// Addresses returns the sorted addresses in the A and AAAA records that a client gets for a name.
+func (s Server) Addresses(t *testing.T, name string) (addresses []string) {
+	t.Helper()
+	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
+		for _, record := range s.ask(t, name, kind) {
+			if record.Header().Rrtype == kind {
+				addresses = append(addresses, dns.Field(record, 1))
+			}
+		}
+	}
+	slices.Sort(addresses)
+	return addresses
+}
+
+func (s Server) ask(t *testing.T, name string, kind uint16) []dns.RR {
+	t.Helper()
+	answer, _, err := (&dns.Client{Net: "tcp"}).Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(name), kind), string(s))
+	check(t, err)
+	return answer.Answer
 }
 
 func check(t *testing.T, err error) {

@@ -58,7 +58,7 @@ func decisionRules() []Rule {
 		{Of: "kinds/schedule", Libraries: []string{"github.com/robfig/cron/v3"}, Own: []string{"api"}},
 		{Of: "kinds/site", Libraries: []string{"golang.org/x/net/idna"}, Own: []string{
 			"api", "host", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing", "kinds/...", "lifecycle",
-			"internal/spec/lookup", "netstack", "netstack/service", "internal/machine/stephost", "internal/spec/stepview",
+			"internal/spec/lookup", "netstack", "netstack/service", "internal/machine/stephost", "internal/spec/stepview", "sched",
 		}},
 		{Of: "internal/spec/lookup", Own: []string{"api", "lifecycle"}},
 		{Of: "internal/spec/stepview", Own: []string{"api", "internal/spec/lookup", "lifecycle"}},

@@ -53,9 +53,12 @@ func networkRules() []Rule {
 		{Of: "netstack/wireguard", Libraries: kernel, Own: []string{"netstack", "netstack/linux", "netstack/wireguard/internal/udpstream"}},
 		{Of: "netstack/wireguard/internal/udpstream", Libraries: system},
 		{Of: "netstack/xlat"},
-		{Of: "acme", Libraries: []string{"github.com/mholt/acmez/v3"}, Own: []string{"acme/internal/dns01", "api", "host", "lifecycle"}},
+		{Of: "acme", Libraries: []string{"github.com/mholt/acmez/v3"}, Own: []string{
+			"acme/internal/dns01", "acme/internal/records", "api", "host", "internal/machine/stephost", "lifecycle",
+		}},
 		{Of: "acme/acmetest", Libraries: []string{"github.com/letsencrypt/pebble/v2", "github.com/miekg/dns"}},
 		{Of: "acme/internal/dns01", Libraries: []string{"github.com/libdns", "github.com/miekg/dns"}},
+		{Of: "acme/internal/records", Libraries: []string{"github.com/miekg/dns"}, Own: []string{"acme/internal/dns01"}},
 		{
 			Of: "gossip",
 			Libraries: slices.Concat(system, []string{

@@ -24,6 +24,7 @@ func Adapt(h lifecycle.Host) Host {
 		Tunneler:     partOf[host.Tunneler](h, NoTunnels{}),
 		AlertSender:  partOf[AlertSender](h, NoAlerts{}),
 		LoopRunner:   partOf[LoopRunner](h, noLoops{}),
+		RecordKeeper: partOf[RecordKeeper](h, NoRecords{}),
 		Waker:        partOf[Waker](h, NoSleep{}),
 	}
 }
@@ -48,6 +49,7 @@ type adapter struct {
 	host.Tunneler
 	AlertSender
 	LoopRunner
+	RecordKeeper
 	Waker
 }
 

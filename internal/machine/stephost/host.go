@@ -21,6 +21,7 @@ type Host interface {
 	host.Tunneler
 	AlertSender
 	LoopRunner
+	RecordKeeper
 	Waker
 
 	// A released host has these on its images, containers and volumes.

@@ -22,6 +22,8 @@ func (v MachineSpec) HasAddress() bool            { return api.Fields(v).Has("sp
 func (v MachineSpec) Wireguard() bool             { return api.Fields(v).Bool("spec.wireguard") }
 func (v MachineSpec) HasWireguard() bool          { return api.Fields(v).Has("spec.wireguard") }
 func (v MachineSpec) Metrics() MachineSpecMetrics { return MachineSpecMetrics(v) }
+func (v MachineSpec) PublicAddresses() []string   { return api.Fields(v).Strings("spec.publicAddresses") }
+func (v MachineSpec) HasPublicAddresses() bool    { return api.Fields(v).Has("spec.publicAddresses") }
 
 // MachineSpecReserve reads spec.reserve.
 type MachineSpecReserve api.Fields
@@ -57,6 +59,8 @@ func (v MachineLifecycle) HasFrom() bool                    { return api.Fields(
 func (v MachineLifecycle) Mode() string                     { return api.Fields(v).String("lifecycle.mode") }
 func (v MachineLifecycle) HasMode() bool                    { return api.Fields(v).Has("lifecycle.mode") }
 func (v MachineLifecycle) Upgrade() MachineLifecycleUpgrade { return MachineLifecycleUpgrade(v) }
+func (v MachineLifecycle) IgnoreDNS() bool                  { return api.Fields(v).Bool("lifecycle.ignoreDNS") }
+func (v MachineLifecycle) HasIgnoreDNS() bool               { return api.Fields(v).Has("lifecycle.ignoreDNS") }
 
 // MachineLifecycleUpgrade reads lifecycle.upgrade.
 type MachineLifecycleUpgrade api.Fields

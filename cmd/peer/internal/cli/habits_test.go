@@ -26,7 +26,8 @@ func TestHabitsAreCommands(t *testing.T) {
 		"delete po web":          {Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: web()},
 		"drain m1": {
 			Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: &apiv1.Key{Kind: "Machine", Name: "m1"},
-			Fields: map[string]string{"lifecycle.target": `"drained"`}, Unset: []string{"lifecycle.evict"}, MustExist: true,
+			Fields: map[string]string{"lifecycle.target": `"drained"`}, MustExist: true,
+			Unset: []string{"lifecycle.evict", "lifecycle.ignoreDNS"},
 		},
 	} {
 		var got *apiv1.ApplyRequest

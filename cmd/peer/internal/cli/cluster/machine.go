@@ -53,15 +53,21 @@ const drainHelp = "Move the pods and volumes away, and accept no new ones.\n\n" 
 
 // MachineDrainCommand returns `peer machine drain`.
 func MachineDrainCommand(c *command.Parts) *cobra.Command {
-	var evict bool
+	var evict, ignoreDNS bool
 	cmd := machineEdit(c, "drain", "Move the pods and volumes away, and accept no new ones", func(e *apiv1.Edit) {
 		e.Fields = DrainFields(evict)
 		if !evict {
 			e.Unset = []string{machinekind.FieldEvict} // an earlier drain may have left it
 		}
+		if ignoreDNS {
+			e.Fields[machinekind.FieldIgnoreDNS] = "true"
+		} else {
+			e.Unset = append(e.Unset, machinekind.FieldIgnoreDNS)
+		}
 	})
 	cmd.Long = drainHelp
 	cmd.Flags().BoolVar(&evict, "evict", false, "also move the pods that keep data in the machine's directories, without that data")
+	cmd.Flags().BoolVar(&ignoreDNS, "ignore-dns", false, "don't wait until the machine has left the DNS records of sites and their caches")
 	return cmd
 }
 
@@ -77,7 +83,7 @@ func DrainFields(evict bool) api.Fields {
 // MachineResumeCommand removes the target that drain has set, which leaves the default: ready.
 func MachineResumeCommand(c *command.Parts) *cobra.Command {
 	return machineEdit(c, "resume", "Accept pods again", func(e *apiv1.Edit) {
-		e.Unset = []string{command.TargetField, machinekind.FieldEvict}
+		e.Unset = []string{command.TargetField, machinekind.FieldEvict, machinekind.FieldIgnoreDNS}
 	})
 }
 

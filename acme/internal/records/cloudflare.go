@@ -1,0 +1,203 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+// Cloudflare is a [Provider] for the zones of an account at Cloudflare. It calls the API itself, since libdns has neither its
+// transactions nor its flag proxied. New records are proxied if one of the host's is, so a failover never exposes the machines.
+type Cloudflare struct {
+	url, token string
+	owner      Owner
+	// zones caches the ID of the zone with a name, or "" if there is none.
+	zones map[string]string
+}
+
+// NewCloudflare returns a provider for an API token, which must not be empty.
+func NewCloudflare(token string, owner Owner) *Cloudflare {
+	return &Cloudflare{url: "https://api.cloudflare.com/client/v4", token: token, owner: owner, zones: map[string]string{}}
+}
+
+// cloudflareRecord is a record in the API, or the part of one that a call concerns.
+type cloudflareRecord struct {
+	ID      string `json:"id,omitempty"`
+	Type    string `json:"type,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Content string `json:"content,omitempty"`
+	TTL     int    `json:"ttl,omitempty"` // in seconds, or automaticTTL
+	Proxied bool   `json:"proxied,omitempty"`
+}
+
+// batch is a transaction. If one of its operations fails, none is applied.
+type batch struct {
+	Deletes []cloudflareRecord `json:"deletes,omitempty"`
+	Patches []cloudflareRecord `json:"patches,omitempty"`
+	Posts   []cloudflareRecord `json:"posts,omitempty"`
+}
+
+const (
+	// automaticTTL is the TTL of all proxied records in the API. It stands for automaticTime.
+	automaticTTL  = 1
+	automaticTime = 5 * time.Minute
+	// maxAnswer bounds an answer of the API, in bytes.
+	maxAnswer = 1 << 20
+)
+
+func (p *Cloudflare) read(ctx context.Context, host string) (s State, err error) {
+	s.host = host
+	s.zone, err = p.zone(ctx, host)
+	if err != nil {
+		return s, err
+	}
+
+	for _, name := range []string{host, claimsName(host, s.zone)} {
+		var found []cloudflareRecord
+		err := p.call(ctx, "/zones/"+p.zones[s.zone]+"/dns_records?per_page=500&name="+url.QueryEscape(name), nil, &found)
+		if err != nil {
+			return s, err
+		}
+		for _, r := range found {
+			p.note(&s, r, name == host)
+		}
+	}
+	return s, nil
+}
+
+// note adds a record at the host, or else at the name of its claims, to a state.
+func (p *Cloudflare) note(s *State, r cloudflareRecord, atHost bool) {
+	switch {
+	case atHost && r.Type == "CNAME":
+		s.Alias = strings.ToLower(r.Content)
+	case atHost && (r.Type == "A" || r.Type == "AAAA"):
+		a, _ := netip.ParseAddr(r.Content) // an invalid one stays foreign
+		s.Records = append(s.Records, Record{Address: a, TTL: r.cacheTime(), id: r.ID, proxied: r.Proxied})
+	case !atHost && r.Type == "TXT":
+		if a, isOwn := p.owner.parse(strings.Trim(r.Content, `"`)); isOwn {
+			s.claims = append(s.claims, claim{address: a, id: r.ID})
+		}
+	}
+}
+
+func (r cloudflareRecord) cacheTime() time.Duration {
+	switch {
+	case r.Proxied:
+		return 0
+	case r.TTL == automaticTTL:
+		return automaticTime
+	}
+	return time.Duration(r.TTL) * time.Second
+}
+
+func (p *Cloudflare) zone(ctx context.Context, host string) (string, error) {
+	for name := range zonesOf(host) {
+		if _, known := p.zones[name]; !known {
+			var found []struct{ ID string }
+			if err := p.call(ctx, "/zones?name="+url.QueryEscape(name), nil, &found); err != nil {
+				return "", err
+			}
+			p.zones[name] = ""
+			if len(found) > 0 {
+				p.zones[name] = found[0].ID
+			}
+		}
+		if p.zones[name] != "" {
+			return name, nil
+		}
+	}
+	return "", errors.New("the token may read no zone at Cloudflare that contains it")
+}
+
+func (p *Cloudflare) write(ctx context.Context, s State, c change) error {
+	var b batch
+	seconds := int(c.ttl.Seconds())
+	for _, a := range c.claim {
+		text := strconv.Quote(p.owner.text(a))
+		b.Posts = append(b.Posts, cloudflareRecord{Type: "TXT", Name: claimsName(s.host, s.zone), Content: text, TTL: seconds})
+	}
+	for _, owned := range s.claims {
+		switch {
+		case slices.Contains(c.release, owned.address):
+			b.Deletes = append(b.Deletes, cloudflareRecord{ID: owned.id})
+		case len(c.remove) > 0: // it changes nothing, but fails if another writer has removed the claim with its record
+			b.Patches = append(b.Patches, cloudflareRecord{ID: owned.id, TTL: seconds})
+		}
+	}
+
+	for _, r := range s.Records {
+		switch {
+		case slices.Contains(c.remove, r.Address):
+			b.Deletes = append(b.Deletes, cloudflareRecord{ID: r.id})
+		case slices.Contains(c.retime, r.Address):
+			b.Patches = append(b.Patches, cloudflareRecord{ID: r.id, TTL: seconds})
+		}
+	}
+
+	proxied := slices.ContainsFunc(s.Records, func(r Record) bool { return r.proxied })
+	for _, a := range c.add {
+		r := cloudflareRecord{Type: dns.TypeToString[typeOf(a)], Name: s.host, Content: a.String(), TTL: seconds}
+		if proxied {
+			r.Proxied, r.TTL = true, automaticTTL
+		}
+		b.Posts = append(b.Posts, r)
+	}
+
+	body, _ := json.Marshal(b) // these types always encode
+	return p.call(ctx, "/zones/"+p.zones[s.zone]+"/dns_records/batch", body, new(any))
+}
+
+// call posts a body, or without one gets a path, and decodes the result.
+func (p *Cloudflare) call(ctx context.Context, path string, body []byte, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+
+	method := http.MethodGet
+	if body != nil {
+		method = http.MethodPost
+	}
+	request, err := http.NewRequestWithContext(ctx, method, p.url+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Authorization", "Bearer "+p.token)
+	request.Header.Set("Content-Type", "application/json")
+
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return p.failure(err.Error())
+	}
+	defer response.Body.Close()
+
+	var answer struct {
+		Success bool
+		Errors  []struct{ Message string }
+		Result  json.RawMessage
+	}
+	err = json.NewDecoder(io.LimitReader(response.Body, maxAnswer)).Decode(&answer)
+	if err == nil && answer.Success {
+		return json.Unmarshal(answer.Result, result)
+	}
+
+	reason := response.Status
+	for _, e := range answer.Errors {
+		reason += ": " + e.Message
+	}
+	return p.failure(reason)
+}
+
+func (p *Cloudflare) failure(reason string) error {
+	return fmt.Errorf("call Cloudflare: %s", strings.ReplaceAll(reason, p.token, "(token)"))
+}

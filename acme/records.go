@@ -1,0 +1,74 @@
+package acme
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"time"
+
+	"starling.dev/starling/acme/internal/dns01"
+	"starling.dev/starling/acme/internal/records"
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/stephost"
+)
+
+// Zones keeps the A and AAAA records of sites, with the providers and credentials of the DNS challenge. All fields are required.
+type Zones struct {
+	Secrets Secrets
+	// Cluster is the cluster's ID. The zones get only a hash of it.
+	Cluster []byte
+	// Majority fails with the code [api.NoMajority] unless a majority of the voters answers now.
+	Majority func(context.Context) error
+}
+
+// KeepRecords implements [stephost.RecordKeeper].
+func (z Zones) KeepRecords(ctx context.Context, want stephost.Records) (kept stephost.KeptRecords, failure error) {
+	provider, err := z.provider(ctx, want)
+	if err != nil {
+		return kept, err
+	}
+	// A minority must not even report that all is well, since its result may replace the majority's.
+	if err := z.Majority(ctx); err != nil {
+		return kept, err
+	}
+
+	kept.Hosts, kept.At = map[string]stephost.HostRecords{}, time.Now()
+	goal := records.Goal{Addresses: want.Addresses, Adopt: want.Adopt, TTL: want.TTL}
+	for _, name := range want.Hosts {
+		state, longest, err := records.Keep(ctx, provider, name, goal, z.Majority)
+		kept.At, kept.LongestTTL = time.Now(), max(kept.LongestTTL, longest)
+		if api.CodeOf(err) == api.NoMajority {
+			return kept, err
+		}
+		if err != nil {
+			failure = cmp.Or(failure, err)
+			continue
+		}
+
+		found := stephost.HostRecords{Foreign: state.Foreign(goal), Alias: state.Alias}
+		for _, r := range state.Records {
+			found.Addresses = append(found.Addresses, r.Address)
+		}
+		kept.Hosts[name] = found
+	}
+	return kept, failure
+}
+
+func (z Zones) provider(ctx context.Context, want stephost.Records) (records.Provider, error) {
+	r := valueReader{secrets: z.Secrets, secret: want.Secret, user: "spec.dns"}
+	login := r.dnsLogin(ctx, want.Provider)
+	if r.err != nil {
+		return nil, r.err
+	}
+
+	owner := records.Owner(fmt.Sprintf("%.8x", sha256.Sum256(z.Cluster)))
+	switch want.Provider {
+	case host.DNSCloudflare:
+		return records.NewCloudflare(login.token, owner), nil
+	case host.DNSRFC2136:
+		return records.RFC2136{Primary: dns01.RFC2136{Server: want.Server, Key: login.key}, Owner: owner}, nil
+	}
+	return nil, fmt.Errorf("this release can't keep records at the DNS provider %q", want.Provider)
+}
