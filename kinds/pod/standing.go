@@ -3,6 +3,7 @@ package pod
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -52,7 +53,7 @@ func isSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
 	if member.Alive || WaitsForMachine(o.Fields) {
 		return false
 	}
-	if due := grace.End(member, fields.PodSpec(o.Fields).Grace()); v.Now().Before(due) {
+	if due := graceEnd(o, member); v.Now().Before(due) {
 		v.WakeAt(due)
 		return false
 	}
@@ -60,6 +61,10 @@ func isSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
 		v.Ask(machine)
 	}
 	return member.Silent
+}
+
+func graceEnd(o *lifecycle.Object, m lifecycle.Member) time.Time {
+	return grace.End(m, fields.PodSpec(o.Fields).Grace(), grace.IsShort(o.Fields))
 }
 
 // Abandoned reports whether a deleted pod no longer holds up a successor, although its silent machine has not confirmed
@@ -76,7 +81,7 @@ func Abandoned(o *lifecycle.Object, v lifecycle.Cluster) bool {
 			return !ok || volume.In(v, other).Claim.Machine == text(name)
 		})
 	}
-	if due := grace.End(v.Member(text(name)), fields.PodSpec(o.Fields).Grace()); v.Now().Before(due) {
+	if due := graceEnd(o, v.Member(text(name))); v.Now().Before(due) {
 		v.WakeAt(due)
 		return false
 	}

@@ -61,7 +61,7 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 		return t
 	}
 	parent, ok := deploymentOf(o, c)
-	if !ok || !givesTurns(parent) || maintenance.SilentFor(c, c.Member(machineOf(o)), hearingTime) || !maintenance.Supported(c) {
+	if !ok || !givesTurns(parent) || maintenance.SilentFor(c, c.Member(machineOf(o)), hearingTime, false) || !maintenance.Supported(c) {
 		return t
 	}
 

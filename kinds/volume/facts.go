@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/grace"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -21,8 +23,8 @@ type homeFacts struct {
 
 	// AwaitedWorkload returns the first workload that has yet to stop for a rollback, or "", and whether it has been replaced.
 	AwaitedWorkload func(Restore) (key string, replaced bool)
-	// HomeSilentFor reports whether gossip has found the home silent for that long. A removed one needs no time.
-	HomeSilentFor func(time.Duration) bool
+	// GraceIsOver reports whether gossip has found the home silent for the grace of a volume. A removed one needs no time.
+	GraceIsOver func(State) bool
 	// AskVoters asks whether the home is silent, and returns the answer so far. An answer causes another evaluation.
 	AskVoters func() lifecycle.Member
 	// SwapsRoles reports whether a synchronous volume's home has stopped its pods for a shutdown, and its copy can take over.
@@ -42,7 +44,9 @@ func (g *group) homeFacts() homeFacts {
 		Volume: g.self, Group: g.volumes, Users: g.mounters,
 
 		AwaitedWorkload: func(r Restore) (string, bool) { return awaitedWorkload(c, r) },
-		HomeSilentFor:   func(d time.Duration) bool { return g.silentFor(home, d) },
+		GraceIsOver: func(v State) bool {
+			return maintenance.SilentFor(c, c.Member(home), v.grace(), grace.IsShort(v.Fields))
+		},
 		AskVoters: func() lifecycle.Member {
 			c.Ask(home)
 			return c.Member(home)

@@ -111,7 +111,7 @@ func (g *group) isHome(machine string) bool {
 
 // silentFor reports whether a machine has been silent for some time.
 func (g *group) silentFor(machine string, d time.Duration) bool {
-	return maintenance.SilentFor(g.c, g.c.Member(machine), d)
+	return maintenance.SilentFor(g.c, g.c.Member(machine), d, false)
 }
 
 // usable reports whether a machine is not drained, and has not been silent for longer than the patience.

@@ -145,7 +145,7 @@ func unmetCondition(f homeFacts) string {
 }
 
 // isDue reports whether a volume has waited long enough for the home.
-func (f homeFacts) isDue(v State) bool { return f.SwapsRoles(v) || f.HomeSilentFor(v.grace()) }
+func (f homeFacts) isDue(v State) bool { return f.SwapsRoles(v) || f.GraceIsOver(v) }
 
 // hasBegun reports whether [locate] has published a failover. The lease makes it safe from then on, so fewer conditions apply.
 func (f homeFacts) hasBegun() bool {

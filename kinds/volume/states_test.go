@@ -51,7 +51,7 @@ func (o *outage) facts() homeFacts {
 		Volume: o.volume, Group: []State{o.volume, o.other}, Users: []User{o.user},
 
 		AwaitedWorkload: func(Restore) (string, bool) { return o.awaited, o.replaced },
-		HomeSilentFor:   func(d time.Duration) bool { return o.silence >= d },
+		GraceIsOver:     func(v State) bool { return o.silence >= v.grace() },
 		AskVoters: func() lifecycle.Member {
 			o.asked = true
 			return o.home

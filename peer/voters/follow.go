@@ -55,8 +55,5 @@ func (l *Leases) followersOf(s *lease) (ids []string) {
 func (l *Leases) tellFollowers(s *lease) {
 	for _, id := range l.followersOf(s) {
 		l.holders.Tell(l.joint(id))
-		if s.held {
-			l.holders.Granted(l.followers[id].ref, false)
-		}
 	}
 }

@@ -54,7 +54,9 @@ type lease struct {
 	until time.Duration
 	// last is the latest grant that this machine has had.
 	last grant
-	held bool
+	// granted is when the holders were last told of a grant.
+	granted time.Duration
+	held    bool
 	// resumed means that an earlier start of the peer has wanted the lease.
 	resumed bool
 	// lapsed means that the guards have stopped the containers.
@@ -255,13 +257,25 @@ func (l *Leases) answered(s *lease, a *attempt, began time.Duration) {
 	case err != nil:
 		s.why, s.next = err.Error(), now+LeaseLength
 	case l.mine(g):
+		isNews := !s.held || g.Tenure != s.last.Tenure || now.Truncate(LeaseLength/3) > s.granted
 		s.held, s.last, s.until, s.other = true, g, max(s.until, began+g.usable()), nil
 		s.next = l.nextRenewal(s)
-		l.holders.Granted(s.ref, g.Fence > s.known)
+		if isNews {
+			l.announce(s)
+		}
 	default:
 		l.wait(s, r.Value(), g, a.expiry)
 	}
 	l.tell(s)
+}
+
+// announce tells the holders of a lease that they have it. That retries their steps, so a short lease does it no more often than others.
+func (l *Leases) announce(s *lease) {
+	s.granted = l.voting.clock.Boot
+	l.holders.Granted(s.ref, s.last.Fence > s.known)
+	for _, id := range l.followersOf(s) {
+		l.holders.Granted(l.followers[id].ref, false)
+	}
 }
 
 // Connected restarts overdue renewals when a connection to a voter has opened. Their requests were likely lost with

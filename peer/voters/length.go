@@ -29,8 +29,11 @@ func LengthFor(grace time.Duration) time.Duration {
 
 // wanted returns the duration that a lease should have.
 func (l *Leases) wanted(s *lease) time.Duration {
-	isUnfreezing := func(id string) bool { return slices.Contains(l.Unfreezing, id) }
-	if l.Grace == nil || l.restarting || isUnfreezing(s.id) || slices.ContainsFunc(l.followersOf(s), isUnfreezing) {
+	runsUnder := func(pod string) bool {
+		_, follows := l.followers[pod].fences[s.id]
+		return pod == s.id || follows
+	}
+	if l.Grace == nil || l.restarting || slices.ContainsFunc(l.Unfreezing, runsUnder) {
 		return LeaseLength
 	}
 
@@ -50,12 +53,11 @@ func (l *Leases) length(s *lease, present grant, began time.Duration) time.Durat
 
 // nextRenewal returns the time of the next renewal. It is a multiple of the pause, so a machine sends its renewals together.
 func (l *Leases) nextRenewal(s *lease) time.Duration {
-	wanted := l.wanted(s)
-	if wanted == LeaseLength && s.last.Length < wanted {
+	if l.restarting && s.isShort() {
 		return 0
 	}
 
-	pause := renewalPause(wanted, s.rounds[0])
+	pause := renewalPause(min(l.wanted(s), s.last.Length), s.rounds[0])
 	return l.voting.clock.Boot.Truncate(pause) + pause
 }
 
@@ -63,7 +65,7 @@ func (l *Leases) nextRenewal(s *lease) time.Duration {
 // 5 s for the longest. Between places, the rest of the lease must last while a dead connection is noticed (5 s), another carrier is
 // found (3 s), and a round through it ends (1 s).
 func renewalPause(length, round time.Duration) time.Duration {
-	pause := ((length - LeaseLength/3) / 2).Truncate(time.Second)
+	pause := max((length-LeaseLength/3)/2, time.Second).Truncate(time.Second)
 	if round > slowRound {
 		return min(pause, LeaseLength/5)
 	}

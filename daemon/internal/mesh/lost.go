@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/peer"
@@ -44,17 +46,14 @@ func (g *Mesh) GiveUpEarly(ctx context.Context) error {
 }
 
 func (g *Mesh) giveUp(ctx context.Context, id crdt.MachineID) {
-	if link := g.Paths().Link(id); link.Undialable || !link.Carrier.IsZero() { // its way may need longer to heal, and knocks don't arrive
-		return
+	link, addrs := g.Paths().Link(id), g.lookUp(id)
+	if link.Undialable || !link.Carrier.IsZero() || g.Elsewhere(id) || len(addrs) == 0 {
+		return // knocks don't arrive, and its way may need longer to heal
 	}
-	hasShortGrace := false
-	err := g.cfg.Core.Query(ctx, func(c *peer.Core) { hasShortGrace = c.HasShortGrace(c.NameOf(id)) })
-	if err != nil || !hasShortGrace {
-		return
-	}
-
-	heard := g.Transport.Heard(id)
-	if kernelAnswers(ctx, g.lookUp(id), grace.Knocking) || g.Transport.Heard(id) != heard || ctx.Err() != nil {
+	var hasShortGrace bool
+	var members []peer.MemberInfo
+	err := g.cfg.Core.Query(ctx, func(c *peer.Core) { hasShortGrace, members = c.HasShortGrace(c.NameOf(id)), c.Members() })
+	if err != nil || !hasShortGrace || !g.isAloneDown(ctx, id, addrs, members) {
 		return
 	}
 	gossip.GiveUp(g.Membership, id)
@@ -63,6 +62,27 @@ func (g *Mesh) giveUp(ctx context.Context, id crdt.MachineID) {
 	defer cancel()
 	_, err = g.Transport.Ping(ctx, id)
 	g.Membership.Connected(id, err == nil)
+}
+
+// isAloneDown reports whether a machine ignores all knocks, while a majority of the voters answers. An outage that has taken the
+// majority must be noticed as one, or the first machines to return would get no reprieve for the others.
+func (g *Mesh) isAloneDown(ctx context.Context, id crdt.MachineID, addrs []string, members []peer.MemberInfo) bool {
+	knocking, cancel := context.WithTimeout(ctx, grace.Knocking)
+	defer cancel()
+	heard := g.Transport.Heard(id)
+
+	var checks sync.WaitGroup
+	var connects, pings bool
+	checks.Go(func() { connects = kernelAnswers(knocking, addrs, grace.Knocking) })
+	checks.Go(func() { pings = g.Ping(knocking, id) })
+	voters := slices.DeleteFunc(members, func(m peer.MemberInfo) bool { return !m.Voter })
+	answers := fanout.Map(voters, fanout.All, func(m peer.MemberInfo) bool {
+		return m.ID == g.cfg.Home.ID() || (m.ID != id && m.Alive && g.Probe(knocking, m.ID) == nil)
+	})
+	checks.Wait()
+
+	answering := len(slices.DeleteFunc(answers, func(ok bool) bool { return !ok }))
+	return !connects && !pings && g.Transport.Heard(id) == heard && answering > len(voters)/2 && ctx.Err() == nil
 }
 
 // knocks is the number of connections that a kernel must ignore. One may fall to ordinary loss.

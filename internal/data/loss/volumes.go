@@ -44,11 +44,9 @@ func (p *prediction) volumes() {
 }
 
 // failoverTime returns about how long after the loss of their home some volumes have a new one.
-func failoverTime(o volume.Outlook) time.Duration {
-	isEarly := slices.ContainsFunc(o.Volumes, func(v volume.State) bool { return grace.IsShort(v.Fields) })
-	after := grace.Wait(o.Grace, isEarly)
+func failoverTime(o volume.Outlook) (after time.Duration) {
 	for _, v := range o.Volumes {
-		after = max(after, leaseEnd(v.Fields))
+		after = max(after, grace.Wait(v.Grace(), grace.IsShort(v.Fields)), leaseEnd(v.Fields))
 	}
 	return after
 }

@@ -24,24 +24,22 @@ func IsShort(f api.Fields) bool {
 	return d > 0 && d < Short
 }
 
-// End returns when a grace ends for an object on a silent machine. If that machine was given up early, a short grace counts from the
-// first doubt. Other graces end when they would have without that.
-func End(m lifecycle.Member, grace time.Duration) time.Time {
+// End returns when a grace ends for an object on a silent machine. isShort is the result of [IsShort]. If the machine was given up early,
+// a short grace counts from the first doubt, and any other ends when it would have without that.
+func End(m lifecycle.Member, grace time.Duration, isShort bool) time.Time {
 	switch {
 	case !m.Early:
 		return m.Since.Add(grace)
-	case grace < Short:
+	case isShort:
 		return m.Since.Add(grace - Knocking)
 	}
 	return m.Since.Add(grace + Usual - Doubt - Knocking)
 }
 
-// Wait returns about how long after a power cut a grace ends. isEarly says whether the machine is given up early.
-func Wait(grace time.Duration, isEarly bool) time.Duration {
-	var cut time.Time
-	m := lifecycle.Member{Since: cut.Add(Usual)}
-	if isEarly {
-		m = lifecycle.Member{Since: cut.Add(Doubt + Knocking), Early: true}
+// Wait returns about how long after a power cut a grace ends.
+func Wait(grace time.Duration, isShort bool) time.Duration {
+	if isShort {
+		return Doubt + grace
 	}
-	return End(m, grace).Sub(cut)
+	return Usual + grace
 }

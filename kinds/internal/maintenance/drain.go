@@ -59,9 +59,10 @@ func StopTime(c lifecycle.Cluster, pod *lifecycle.Object) time.Duration {
 	return d
 }
 
-// SilentFor reports whether a machine has been silent for some time. If that time is still to come, the caller is evaluated again then.
-func SilentFor(c lifecycle.Cluster, m lifecycle.Member, d time.Duration) bool {
-	if due := grace.End(m, d); !m.Alive && !m.Removed && d > 0 && c.Now().Before(due) {
+// SilentFor reports whether a machine has been silent for some time; see [grace.End]. If that time is still to come, the caller is
+// evaluated again then.
+func SilentFor(c lifecycle.Cluster, m lifecycle.Member, d time.Duration, isShort bool) bool {
+	if due := grace.End(m, d, isShort); !m.Alive && !m.Removed && d > 0 && c.Now().Before(due) {
 		c.WakeAt(due)
 		return false
 	}
