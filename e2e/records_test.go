@@ -79,7 +79,7 @@ func TestRecordsFollowTheMachines(t *testing.T) {
 
 // knotForAll starts a server for shop.test, which each machine reaches at 127.0.0.1:5353. So both sides of a partition could write.
 func knotForAll(t *testing.T, c *cluster) dnstest.Server {
-	zone := dnstest.Start(t, map[string]string{"shop.test": "@ A 192.0.2.9"})
+	zone := dnstest.Start(t, map[string]string{"shop.test": "@ 2 A 192.0.2.9"}) // a drain also waits for this TTL
 	for n := 1; n <= 3; n++ {
 		check(t, c.lab.Within(n, func() error {
 			l, err := net.Listen("tcp", "127.0.0.1:5353")
