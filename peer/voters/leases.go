@@ -120,7 +120,7 @@ func (l *Leases) Confirm(id string, ending bool) {
 func (l *Leases) Drop(id string) {
 	if s := l.all[id]; s != nil {
 		if delete(l.all, id); s.ticket == nil {
-			l.release(id)
+			l.release(id, releaseTries)
 		}
 		if _, follows := l.followers[id]; !follows {
 			l.holders.Tell(host.Lease{ID: id})
@@ -128,7 +128,16 @@ func (l *Leases) Drop(id string) {
 	}
 }
 
-func (l *Leases) release(id string) {
+// releaseTries is the most rounds of a release. A successor that waits has used higher ballots, so the first is often beaten.
+const releaseTries = 3
+
+// release frees a lease. If that fails, the next holder waits until the lease ends.
+func (l *Leases) release(id string, tries int) {
+	again := func(a *attempt) {
+		if a.round.State() == quorum.Beaten && tries > 1 && l.all[id] == nil {
+			l.release(id, tries-1)
+		}
+	}
 	l.voting.change(LeaseKey(id), func(present []byte) ([]byte, error) {
 		g, err := decodeGrant(present)
 		if err != nil || !l.mine(g) {
@@ -136,7 +145,7 @@ func (l *Leases) release(id string) {
 		}
 		g.Holder, g.Renewal = crdt.MachineID{}, g.Renewal+1
 		return g.encode(), nil
-	}, func(*attempt) {}) // if this fails, the next holder waits until the lease ends
+	}, again)
 }
 
 // Settle requests the leases that are due, and records those that have ended.
@@ -220,11 +229,18 @@ func (l *Leases) next(s *lease, present []byte, told expiry, began time.Duration
 	if g.Holder != l.voting.self { // a new number after each reboot would start the containers of finished pods again
 		next.Fence = l.fence(g.Fence)
 	}
-	next.Tenure = next.Fence + next.Renewal // both only grow
-	if l.mine(g) && g.Tenure != 0 {
-		next.Tenure = g.Tenure
-	}
+	next.Tenure = l.tenure(g)
 	return next.encode(), nil
+}
+
+// tenure returns the tenure of the grant that replaces another. It only grows, and begins with the epoch of the voters. New voters
+// may have dropped the register of a later holder, so a grant from before their time does not prove that there was none.
+func (l *Leases) tenure(last grant) uint64 {
+	epoch := l.voting.set.Epoch
+	if l.mine(last) && last.Tenure>>32 == epoch {
+		return last.Tenure
+	}
+	return epoch<<32 | uint64(uint32(last.Renewal))
 }
 
 // fence returns the fencing number of a new holder. It begins with the epoch of the voters, so it
@@ -323,7 +339,7 @@ func (l *Leases) wait(s *lease, value []byte, g grant, told expiry) {
 	if first {
 		left = min(left, LeaseLength/30) // the holder may be releasing it
 	}
-	s.next = l.voting.clock.Boot + min(max(left, leastWait), LeaseLength/3)
+	s.next = l.voting.clock.Boot + min(max(left, leastWait), l.wanted(s)/3)
 }
 
 // tell reports the state of the lease to the guard and to the step, through the driver.
