@@ -127,6 +127,9 @@ func (c *syncChecker) ran(i *image, command pair.Command) {
 	if command == pair.Format {
 		c.formatted(i)
 	}
+	if command == pair.Demote && i.user() != nil {
+		c.w.fail(19, "%s is demoted under a pod that was not killed", i)
+	}
 	if command != pair.Promote || !c.isComplete(i, "is promoted") {
 		return
 	}
@@ -134,6 +137,11 @@ func (c *syncChecker) ran(i *image, command pair.Command) {
 		c.w.sometimes("a synchronous copy takes over")
 	}
 	i.history.primary = i
+	for other := range c.w.pairs.images {
+		if user := other.user(); other.disk != i.disk && other.history == i.history && user != nil {
+			user.supersede(14, i.disk.m)
+		}
+	}
 }
 
 // isComplete checks that a disk durably has each acknowledged write.
@@ -179,11 +187,16 @@ func (c *syncChecker) formatted(i *image) {
 // write lets the pod that uses an image begin its next write.
 func (c *syncChecker) write(i *image, through bool) {
 	user := i.user()
-	if user == nil || i.IsWriting() || (i.Current().Disk != pair.Diskless && !c.isComplete(i, "is used")) {
+	if user == nil || user.isFrozen || i.IsWriting() || (i.Current().Disk != pair.Diskless && !c.isComplete(i, "is used")) {
 		return
 	}
 	for other := range c.w.pairs.images {
-		if other != i && other.history == i.history && other.user() != nil {
+		rival := other.user()
+		if other == i || other.history != i.history || rival == nil {
+			continue
+		}
+		rival.supersede(14, i.disk.m)
+		if !rival.isFrozen {
 			c.w.fail(14, "pods write to both %s and %s", i, other)
 		}
 	}

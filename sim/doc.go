@@ -18,6 +18,9 @@
 //
 // With [Config.Sync], volumes are images on a model of DRBD (sync.go). Their protocol blocks, so it runs in coroutines (tasks.go).
 //
+// In some seeds graces are short, boot-time clocks drift, and machines of the old release take part (lease_faults.go, releases.go).
+// Guards freeze, thaw and kill (guard.go).
+//
 // Begin with testdata/three.txt, a short transcript that a test plays. Then read world.go,
 // machine.go (a machine and its peer), driver.go (which drives the core), network.go, gossip.go,
 // connections.go, host.go and package disk (its environment), weather.go (the faults and their ranges), people.go,
@@ -32,7 +35,7 @@
 //	 4  the fold ignores the order      checker.refold, now and then and at the end
 //	 5  only owners change fields       checker.fields, for each object that a turn touched
 //	 6  no machine is overcommitted     checker.hosted, at each start; hostNetwork.Detach
-//	 7  one running instance            leased: checker.alone, at each start; others: acting,
+//	 7  one running instance            leased: checker.alone and thawing; others: acting,
 //	                                    before each action, and misplaced at the end; voters
 //	 8  no address twice                checker.addresses and misrouted, at the end
 //	 9  a rollback is exact             checker.rolledBack, at each rollback
@@ -42,7 +45,7 @@
 //	12  a rollout keeps its bounds      checker.rollout, at each decision about a deployment;
 //	                                    checker.replaced, at each restart of one of its containers
 //	13  the same seed, the same trace   RunTwice, for each seed of TestShortSeeds
-//	14  pods have the latest data       simHost.write, at each start and after each round
+//	14  pods have the latest data       simHost.write, at each start and round; checker.thawing
 //	15  members change only their own   robbed, after each turn, action and vote, if [Config.Members]
 //	16  what a plan says stays, stays   World.checkPlan, for each edit of TestWhatAPlanSaysStaysStays
 //	17  planned moves keep the bounds   moveChecker, at each decision about a deployment or its pods

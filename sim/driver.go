@@ -79,6 +79,9 @@ func (m *machine) turn() {
 // commit makes the turn durable. If that fails, the core ends, since a sync must never be retried.
 func (m *machine) commit(r *peer.Ready) {
 	c := r.Commit
+	if m.isOld {
+		c = m.commitAsOld(c)
+	}
 	if m.w.hooks.commit != nil {
 		c = m.w.hooks.commit(m, c)
 	}
@@ -230,6 +233,9 @@ func (m *machine) sleep(wake time.Time) {
 }
 
 func (m *machine) send(e wire.Envelope) {
+	if m.isOld {
+		e.Message = m.asOld(e.Message)
+	}
 	if m.w.hooks.send != nil {
 		for _, altered := range m.w.hooks.send(m, e) {
 			m.w.net.send(m, altered)
@@ -272,6 +278,10 @@ func (m *machine) receive(from crdt.MachineID, msg wire.Message) {
 		m.w.sometimes("a message of a stranger")
 		return
 	}
+	if m.isOld {
+		msg = m.asOld(msg)
+	}
+	m.w.net.leases.received(msg)
 	done := m.computing()
 	checked, err := m.verifier.Message(msg)
 	done()

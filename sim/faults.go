@@ -43,6 +43,7 @@ func (w *World) beginStorm() {
 	w.every(c.deadDisk, w.random.hardship, w.breakDisk)
 	w.every(c.join, r, w.join)
 	w.every(c.remove, r, w.remove)
+	w.beginLeaseFaults()
 	w.ranks.begin()
 	w.places.begin()
 	if w.cfg.Sync {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"starling.dev/starling/internal/spec/grace"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -56,6 +57,9 @@ func (n *network) refresh(a, b *machine) {
 	if alive := n.truth(a, b); alive != v.alive && !v.pendingAlive {
 		v.pendingAlive = true
 		a.later(n.delay(alive), func() { n.tellAlive(a, b, true) })
+		if !alive && a.givesUpEarly() {
+			n.doubt(a, b)
+		}
 	}
 	if up := n.linked(a, b); up != v.connected && !v.pendingUp {
 		v.pendingUp = true
@@ -74,6 +78,9 @@ func (n *network) delay(good bool) time.Duration {
 	if good {
 		return r.Between(10*time.Millisecond, n.w.weather.hintDelay/4)
 	}
+	if n.w.weather.leases.early {
+		return r.Between(grace.Usual-grace.Usual/10, grace.Usual)
+	}
 	return r.Between(n.w.weather.hintDelay/4, n.w.weather.hintDelay)
 }
 
@@ -91,6 +98,41 @@ func (n *network) tellAlive(a, b *machine, settled bool) {
 	}
 	n.beginKnocking(a, b)
 }
+
+// doubt lets one machine find another silent early, like mesh.GiveUpEarly: if that has a short grace, and its kernel does not answer
+// while a majority of the voters does.
+func (n *network) doubt(a, b *machine) {
+	mayGiveUp := func() bool {
+		isDialable := n.connections == nil || n.connections.dialable(a, b)
+		return isDialable && !n.truth(a, b) && !(b.powered && n.open(a, b))
+	}
+	a.later(grace.Doubt, func() {
+		if !mayGiveUp() || !a.core.HasShortGrace(b.name) {
+			return
+		}
+		a.later(grace.Knocking, func() {
+			if v := &n.views[a.index][b.index]; v.alive && mayGiveUp() && n.reachesMajority(a) {
+				v.alive, v.pendingAlive = false, false
+				n.w.say("%s gives up %s early", a.name, b.name)
+				n.w.sometimes("gossip gives up early")
+				a.post(peer.Membership{Machine: b.id, Early: true})
+			}
+		})
+	})
+}
+
+func (n *network) reachesMajority(a *machine) bool {
+	voters, reached := a.core.Voters().Machines(), 0
+	for _, id := range voters {
+		if voter := n.w.byID[id]; voter == a || (voter != nil && n.twoWay(a, voter)) {
+			reached++
+		}
+	}
+	return reached > len(voters)/2
+}
+
+// givesUpEarly reports whether a machine's gossip may do so.
+func (m *machine) givesUpEarly() bool { return m.w.weather.leases.early && !m.isOld }
 
 // beginKnocking makes a machine ask the kernel of a silent one, for as long as a volume may wait for its peer.
 func (n *network) beginKnocking(a, b *machine) {
@@ -144,7 +186,7 @@ func (n *network) suspect(a, b *machine, d time.Duration) {
 	}
 	v.alive = false
 	n.w.sometimes("false suspicion")
-	a.post(peer.Membership{Machine: b.id, Alive: false})
+	a.post(peer.Membership{Machine: b.id, Alive: false, Early: a.givesUpEarly() && a.core.HasShortGrace(b.name)})
 	a.later(d, func() { n.tellAlive(a, b, false) })
 }
 

@@ -79,6 +79,9 @@ type container struct {
 	restarts uint32
 	exit     host.Exit // its last one
 	probes   int       // counts how often its probes have begun
+	// isFrozen is true while its guard keeps it from running. Once superseded is set, it must never run again.
+	isFrozen   bool
+	superseded *supersession
 }
 
 func newHost(m *machine) *simHost {
@@ -249,10 +252,21 @@ func (h *simHost) crashes(c *container) bool {
 func (h *simHost) exitLater(in *instance, c *container, life time.Duration) {
 	pid := c.status.PID
 	h.m.w.after(life, func() {
-		if c.status.PID == pid && h.pods[in.id] == in && (h.m.w.faulty || h.crashes(c)) {
+		switch {
+		case c.status.PID != pid || h.pods[in.id] != in || in.containers[c.spec.Name] != c:
+		case c.isFrozen:
+			h.exitLater(in, c, time.Second)
+		case h.m.w.faulty || h.crashes(c):
 			h.exit(in, c, 1)
 		}
 	})
+}
+
+// kill ends all containers of a pod, frozen or not.
+func (h *simHost) kill(in *instance) {
+	for _, name := range sortedIDs(in.containers) {
+		h.exit(in, in.containers[name], 137)
+	}
 }
 
 // exit ends a container, and reports that to the peer like the daemon. A peer that is down finds
@@ -262,6 +276,7 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 		return
 	}
 	c.status.Exited, c.status.ExitCode = true, code
+	c.isFrozen, c.superseded = false, nil
 	c.exit = host.Exit{
 		PodID: in.id, Container: c.spec.Name, Code: code, OOM: c.status.OOM, Memory: c.spec.Memory, Started: c.status.StartedAt, At: h.m.clock(),
 	}

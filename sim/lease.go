@@ -8,16 +8,36 @@ import (
 	"starling.dev/starling/kinds/pod"
 )
 
-// boot returns the machine's boot-time clock, which never jumps. The simulation does not reset it
-// at a boot. That makes no difference, since no pod with a lease survives the boot.
-func (m *machine) boot() time.Duration { return time.Second + m.w.now }
+// bootClock is a machine's boot-time clock, which never jumps.
+type bootClock struct {
+	// since is the virtual time at which it has read one second.
+	since time.Duration
+	// drift is by how many ten-thousandths it runs fast.
+	drift time.Duration
+}
 
-// guard simulates the process beside a leased pod, like oci.RunGuard. It knows only the pod and a
-// deadline. It outlives the peer, and ends when its deadline is removed.
-type guard struct{ until time.Duration }
+// maxDrift keeps any two clocks alike within a tenth, as leases require.
+const maxDrift = 476
 
-// killAgain is how often a guard kills again after the deadline.
-const killAgain = time.Second
+// boot reads the machine's boot-time clock.
+func (m *machine) boot() time.Duration {
+	passed := m.w.now - m.bootClock.since
+	return time.Second + passed + passed*m.bootClock.drift/10000
+}
+
+// untilBoot returns the virtual time in which the boot-time clock advances by some duration, rounded up.
+func (m *machine) untilBoot(d time.Duration) time.Duration {
+	return d*10000/(10000+m.bootClock.drift) + 1
+}
+
+// resetBoot starts the boot-time clock again, in worlds whose clocks drift. The rate is often an extreme one.
+func (m *machine) resetBoot() {
+	if !m.w.weather.leases.drift {
+		return
+	}
+	drift := time.Duration(m.w.random.leases.Int64N(4*maxDrift) - 2*maxDrift)
+	m.bootClock = bootClock{since: m.w.now, drift: min(max(drift, -maxDrift), maxDrift)}
+}
 
 // The host implements host.Leases, like oci.Leases on a real machine.
 
@@ -36,55 +56,50 @@ func (h *simHost) Await(_ context.Context, id string) (host.Lease, error) {
 // Hold also guards the pod.
 func (h *simHost) Hold(ctx context.Context, podID string) (host.Lease, error) {
 	l, err := h.Await(ctx, podID)
-	if err != nil {
+	if err != nil || h.guards[podID] != nil {
 		return l, err
 	}
-	if g := h.guards[podID]; g != nil {
-		g.until = l.Until
-		return l, nil
-	}
-	g := &guard{l.Until}
+
+	g := &guard{h: h, podID: podID, lease: l, isOld: h.m.isOld}
 	h.guards[podID] = g
-	h.watch(podID, g)
+	g.watch()
 	return l, nil
 }
 
-// Tell stores the lease, and passes its end to the guard.
+// Tell stores the lease, and passes it to the guard.
 func (h *simHost) Tell(l host.Lease) {
+	if h.m.isOld {
+		l.Tenure = 0
+	}
 	h.leases[l.ID] = l
 	if !l.Held {
 		return
 	}
 	h.m.w.sometimes("a lease is granted")
 	if g := h.guards[l.ID]; g != nil {
-		g.until = l.Until
+		g.lease = l
 	}
 }
 
+// Drop ends a pod's guard, and kills the pod if it is frozen.
 func (h *simHost) Drop(podID string) error {
+	if g := h.guards[podID]; g != nil && g.isFrozen {
+		g.kill("a frozen pod loses its guard")
+	}
 	delete(h.leases, podID)
 	delete(h.guards, podID)
 	return nil
 }
 
-// watch kills the pod's containers after the deadline, whether the peer runs or not, and whether
-// the pod still needs a lease or not.
-func (h *simHost) watch(podID string, g *guard) {
-	if h.guards[podID] != g || h.m.w.hooks.unguarded {
-		return
-	}
-	left := g.until - h.m.boot()
-	if in := h.pods[podID]; left <= 0 && in != nil && in.runs() {
-		h.m.w.say("%s: the lease of %s is over; its guard kills it", h.m.name, in.name)
-		h.m.w.sometimes("a guard kills")
-		if !fenced(in) {
-			h.m.w.fail(7, "%s: the guard of %s kills it, which needs no lease", h.m.name, in.name)
-		}
-		for _, name := range sortedIDs(in.containers) {
-			h.exit(in, in.containers[name], 137)
+// unfreezing returns the IDs of the pods whose guards are of the old release.
+func (h *simHost) unfreezing() (podIDs []string) {
+	for _, id := range sortedIDs(h.guards) {
+		if h.guards[id].isOld {
+			h.m.w.sometimes("a guard of the old release stays")
+			podIDs = append(podIDs, id)
 		}
 	}
-	h.m.w.after(max(left, killAgain), func() { h.watch(podID, g) })
+	return podIDs
 }
 
 // fenced reports whether a pod was started with a lease.

@@ -58,6 +58,9 @@ type machine struct {
 	exaggerates time.Duration
 	// level is the highest level that the machine's program folds.
 	level uint32
+	// isOld means that it runs the old release; see releases.go.
+	isOld     bool
+	bootClock bootClock
 	// skew is how far the clock is ahead of virtual time.
 	skew time.Duration
 	// off is the error of the date with which the machine booted, in addition to skew.
@@ -92,6 +95,8 @@ func (w *World) installMachine(place, i int, records [][]byte) *machine {
 	key := newKey(w.cfg.Seed, machineName(i))
 	m := &machine{w: w, index: place, name: machineName(i), id: identity.IDOf(publicOf(key)), key: key, disk: disk.New(), powered: true, level: max(w.level, replica.Level())}
 	m.begin = m.turn
+	m.isOld = w.random.leases.Chance(w.weather.leases.old)
+	m.resetBoot()
 	m.host = newHost(m)
 	if w.cfg.Sync {
 		m.host.sync = newSyncStore(m)
@@ -123,6 +128,9 @@ func (m *machine) start() {
 	if m.core != nil || m.diskDead || (m.gone && !m.lingers) {
 		return
 	}
+	if !m.powered {
+		m.resetBoot()
+	}
 	m.powered = true
 	m.host.shutdown, m.host.heardDown = host.Shutdown{}, false
 	m.life++
@@ -135,6 +143,9 @@ func (m *machine) start() {
 	m.w.net.changed()
 	m.w.net.introduce(m)
 	m.schedule()
+	if m.isOld {
+		m.post(engine.Restarting{}) // its leases are never short
+	}
 	if m.host.sync != nil {
 		m.host.sync.start()
 	}
@@ -191,7 +202,7 @@ func (m *machine) open() error {
 	sound := !m.unsound
 	rec := peer.Recovery{
 		Recovery:    replica.Recovery{Local: m.disk.Local(), Batches: m.disk.Batches, Checkpoint: m.disk.Checkpoint, Since: m.disk.Since, Witness: m.witness},
-		AuthRecords: log.Len(), Sound: func() bool { return sound }, Unscanned: !m.w.hooks.unswept,
+		AuthRecords: log.Len(), Sound: func() bool { return sound }, Unscanned: !m.w.hooks.unswept, Unfreezing: m.host.unfreezing(),
 	}
 	if m.w.hooks.config != nil {
 		m.w.hooks.config(m, &cfg, &rec)

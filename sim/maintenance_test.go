@@ -30,6 +30,6 @@ func TestMaintenanceSeeds(t *testing.T) {
 
 // In this seed, the additional pod has to move too, and finds no room. That must not let another pod move beyond the bounds.
 func TestADisplacedAdditionalPodForcesNoTurn(t *testing.T) {
-	_, err := Run(withMaintenance(112))
+	_, err := run(withMaintenance(112), hooks{weather: longLeases})
 	report(t, err)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/quorum"
 )
 
 // network carries messages between machines, unreliably.
@@ -15,6 +16,7 @@ type network struct {
 	views [][]view
 	// connections is nil unless the world has places. Without them, any two machines have a connection while no partition blocks it.
 	connections *connections
+	leases      leaseTraffic
 }
 
 // link is one direction between two machines.
@@ -27,7 +29,7 @@ type link struct {
 }
 
 func newNetwork(w *World) *network {
-	n := &network{w: w}
+	n := &network{w: w, leases: leaseTraffic{proposed: map[string]grant{}, reserved: map[string]quorum.Ballot{}}}
 	if w.weather.places.enabled {
 		n.connections = newConnections(w)
 	}
@@ -61,6 +63,7 @@ func (n *network) send(from *machine, e wire.Envelope) {
 		return
 	}
 	n.w.check.sent(from, e.Message)
+	n.leases.sent(from, e.Message)
 	n.w.figures.Messages++
 	r := n.w.random.net
 	if !n.passes(from, to) || (n.faulty() && r.Chance(n.w.weather.loss)) {

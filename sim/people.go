@@ -72,6 +72,7 @@ func (p *people) act() {
 
 // write posts a change set and waits for the answer.
 func (p *people) write(m *machine, what string, edits ...peer.Edit) {
+	p.w.addGraces(edits)
 	author := "user:" + random.Pick(p.w.random.people, []string{"alice", "bob", "carol"})
 	p.ask(m, what, author, nil, edits)
 }

@@ -57,19 +57,19 @@ func TestMemberSeeds(t *testing.T) {
 
 // In this seed, a manager's undo fails after the pod has moved to a thief, which has reported false outputs of that step.
 func TestAFailedUndoKeepsNoOutputsOfAMember(t *testing.T) {
-	_, err := Run(withMembers(10965))
+	_, err := run(withMembers(10965), hooks{weather: longLeases})
 	report(t, err)
 }
 
 // In this seed, machines hold more than the specs show: for a replaced pod, and for old containers that wait for an image.
 func TestAPodThatAMachineKeepsRefusingComesToRest(t *testing.T) {
-	_, err := Run(withMembers(7450))
+	_, err := run(withMembers(7450), hooks{weather: longLeases})
 	report(t, err)
 }
 
 // In this seed, a manager loses a newcomer's admission with its disk, and only a thief has it too.
 func TestAnAdmissionIsLostWithTheThieves(t *testing.T) {
-	r, err := Run(withMembers(15730))
+	r, err := run(withMembers(15730), hooks{weather: longLeases})
 	if report(t, err); r.Figures.Sometimes["an admission is lost with its disks"] == 0 {
 		t.Error("the seed has changed its course")
 	}
@@ -77,7 +77,7 @@ func TestAnAdmissionIsLostWithTheThieves(t *testing.T) {
 
 // In this seed, both voters are demoted at the same time.
 func TestAManagerTakesASeatIfOnlyMembersVote(t *testing.T) {
-	r, err := Run(withMembers(18794))
+	r, err := run(withMembers(18794), hooks{weather: longLeases})
 	if report(t, err); r.Figures.Sometimes["a manager is demoted"] < 2 {
 		t.Error("the seed has changed its course")
 	}

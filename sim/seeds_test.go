@@ -51,7 +51,13 @@ func mild(w *weather) {
 }
 
 // onePlace is like mild, for the seeds that were recorded later.
-func onePlace(w *weather) { w.places = placeWeather{} }
+func onePlace(w *weather) {
+	longLeases(w)
+	w.places = placeWeather{}
+}
+
+// longLeases is like onePlace, for the seeds that were recorded later still.
+func longLeases(w *weather) { w.leases = leaseWeather{} }
 
 func runRecorded(cfg Config) (Report, error) { return run(cfg, hooks{weather: mild}) }
 

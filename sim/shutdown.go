@@ -24,6 +24,7 @@ const (
 func (s shutdown) begin() {
 	s.m.w.say("%s shuts down", s.m.name)
 	s.m.w.sometimes("a machine shuts down")
+	s.m.post(engine.Restarting{})
 	s.enter(host.Shutdown{ID: s.m.clock().UnixMilli()})
 }
 

@@ -169,7 +169,7 @@ func (k *syncDisk) backUp() (restore func()) {
 	}
 }
 
-// user returns the running container that has mounted the image, or nil.
+// user returns the running or frozen container that has mounted the image, or nil.
 func (i *image) user() (newest *container) {
 	for _, in := range i.disk.m.host.pods { // the order has no effect
 		uses := slices.ContainsFunc(in.mounts(), func(m host.Mount) bool { return m.Source == i.dir })

@@ -117,9 +117,10 @@ func (n nodeWorld) kill(_ context.Context, podID string) error {
 	n.work()
 	if in := n.m.host.pods[podID]; in != nil {
 		n.m.w.say("%s kills %s", n.m.name, in.name)
-		for _, name := range sortedIDs(in.containers) {
-			n.m.host.exit(in, in.containers[name], 137)
+		if in.isFrozen() {
+			n.m.w.sometimes("a frozen pod is killed before a demotion")
 		}
+		n.m.host.kill(in)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/data/loss"
 	"starling.dev/starling/internal/data/pair"
 	"starling.dev/starling/kinds/volume"
 )
@@ -25,10 +26,14 @@ func syncedApp(sync bool) string {
 }
 
 func newSynced(t *testing.T, seed uint64) synced {
-	s := synced{scenario: scenarioOf(t, Config{Seed: seed, Peers: 3, Duration: time.Minute, Calm: true, Sync: true})}
+	return syncedWith(t, seed, syncedApp(true), hooks{})
+}
+
+func syncedWith(t *testing.T, seed uint64, app string, h hooks) synced {
+	s := synced{scenario: scenarioWith(t, Config{Seed: seed, Peers: 3, Duration: time.Minute, Calm: true, Sync: true}, h)}
 	t.Cleanup(s.pairs.close)
 	s.trace.out, s.pairs.network.BlockTime = nil, pairsTick
-	s.apply(s.machines[0], syncedApp(true))
+	s.apply(s.machines[0], app)
 	s.home = s.awaitSync()
 	s.spare = s.pairs.check.imageOf(s.on(s.home).Peer()).disk.m
 	return s
@@ -84,11 +89,12 @@ func (s synced) wantHome(want *machine) {
 	}
 }
 
-func TestSyncFailsOverWithin25Seconds(t *testing.T) {
-	var times []time.Duration
-	for seed := range number(t, "SEEDS", sampled(20)) {
-		s := newSynced(t, seed)
-		s.runFor(s.pairs.random.Between(0, 10*time.Second))
+// failOverSync cuts the power of a home in some seeds. It returns the sorted times until there was a new one, and their prediction.
+func failOverSync(t *testing.T, seeds uint64, app string) (times []time.Duration, predicted time.Duration) {
+	for seed := range seeds {
+		s := syncedWith(t, seed, app, hooks{weather: realTimes})
+		s.runFor(s.pairs.random.Between(10*time.Second, 20*time.Second)) // new voters let no lease pass early
+		predicted = s.withoutHome(loss.Facts{}).After
 		s.home.cutPower()
 		began := s.now
 		s.until(100*time.Millisecond, func() bool { return s.on(s.spare).Current().Primary && s.volume().Home() == s.spare.name })
@@ -96,7 +102,24 @@ func TestSyncFailsOverWithin25Seconds(t *testing.T) {
 		s.home.start()
 		s.wantHome(s.spare)
 	}
-	t.Logf("%d power cuts: the new home was chosen after %v to %v", len(times), slices.Min(times), slices.Max(times))
+	slices.Sort(times)
+	return times, predicted
+}
+
+// The benchmark of outages reads this test's output.
+func TestSyncFailsOverWithin12Seconds(t *testing.T) {
+	app := strings.Replace(syncedApp(true), "onLoss: failover", "onLoss: failover, grace: 1s", 1)
+	times, predicted := failOverSync(t, number(t, "SEEDS", sampled(10)), app)
+	t.Logf("%d power cuts: the new home was chosen after %v to %v, median %v, predicted %v",
+		len(times), times[0], slices.Max(times), times[len(times)/2], predicted)
+	if slices.Max(times) > 12*time.Second {
+		t.Fail()
+	}
+}
+
+func TestSyncFailsOverWithTheDefaultGrace(t *testing.T) {
+	times, predicted := failOverSync(t, sampled(10), syncedApp(true))
+	t.Logf("the new home was chosen after %v to %v, predicted %v", times[0], slices.Max(times), predicted)
 	if slices.Max(times) > 25*time.Second {
 		t.Fail()
 	}

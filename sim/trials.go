@@ -78,7 +78,11 @@ func (h *simHost) probe(in *instance, c *container) {
 	c.probes++
 	watch := c.probes
 	h.m.later(delay, func() {
-		if c.probes == watch && in.containers["app"] == c && !c.status.Exited {
+		switch {
+		case c.probes != watch || in.containers["app"] != c || c.status.Exited:
+		case c.isFrozen: // its probes rest
+			h.probe(in, c)
+		default:
 			h.m.post(engine.Probed{Key: seen.Key, ID: in.id, Container: "app", Health: health})
 		}
 	})

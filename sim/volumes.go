@@ -32,6 +32,7 @@ func (m *machine) newVolumes() volumetest.Disk {
 			w.say("%s: %s continues from %s", m.name, v.Key, from)
 			if from == host.FromCopy {
 				w.sometimes("a volume fails over")
+				m.host.tookOver(v)
 			}
 			if from == host.FromEmpty && v.Claim.Machine != "" || from == host.FromCopy && !v.Claim.Leased {
 				w.fail(14, "%s continues %s from %s, which nobody chose", m.name, v.Key, from)
@@ -59,13 +60,21 @@ func (h *simHost) write() {
 		return // see syncChecker.write
 	}
 	h.eachMount(func(in *instance, c *volumetest.Content) {
+		if !in.runs() {
+			return
+		}
 		if !c.Write() {
 			h.m.w.fail(14, "%s runs %s on data that is not the latest", h.m.name, in.name)
 			return
 		}
 		for _, m := range h.m.w.machines {
 			m.host.eachMount(func(other *instance, d *volumetest.Content) {
-				if m != h.m && (c.History == d.History || c.History.Volume == d.History.Volume && (c.History.Leased || d.History.Leased)) {
+				isShared := c.History == d.History || (c.History.Volume == d.History.Volume && (c.History.Leased || d.History.Leased))
+				if m == h.m || !isShared {
+					return
+				}
+				other.supersede(14, h.m)
+				if other.runs() {
 					h.m.w.fail(14, "%s on %s and %s on %s write to one volume", in.name, h.m.name, other.name, m.name)
 				}
 			})
@@ -73,10 +82,21 @@ func (h *simHost) write() {
 	})
 }
 
+// tookOver records that a volume has failed over to this machine, whether or not a pod starts here.
+func (h *simHost) tookOver(v host.Volume) {
+	for _, m := range h.m.w.machines {
+		m.host.eachMount(func(other *instance, d *volumetest.Content) {
+			if m != h.m && d != nil && d.History.Volume == v.ID {
+				other.supersede(14, h.m)
+			}
+		})
+	}
+}
+
 // machineDirs is above the machines' own directories that pods mount.
 const machineDirs = "/srv/"
 
-// eachMount visits the volumes of the running pods. Shares, values and the machine's directories are none.
+// eachMount visits the volumes of the running and frozen pods. Shares, values and the machine's directories are none.
 func (h *simHost) eachMount(visit func(*instance, *volumetest.Content)) {
 	for _, id := range sortedIDs(h.pods) {
 		for _, m := range h.pods[id].mounts() {

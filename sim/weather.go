@@ -65,6 +65,8 @@ type weather struct {
 	kinds       bool          // people define custom kinds, steps and targets
 	minority    bool          // a minority stays broken after the storm
 
+	leases leaseWeather
+
 	// compaction
 	retention replica.Retention // small in some worlds
 	withdraw  time.Duration     // mean interval between machines that declare valid entries superseded

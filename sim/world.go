@@ -77,7 +77,7 @@ type event struct {
 type streams struct {
 	net, gossip, disk, host, people, chaos, check, boot, damage, rest, kinds, compact, clocks, voters, numbers, removed, volumes random.Source
 
-	hardship random.Source
+	hardship, leases random.Source
 }
 
 // hooks let a test plant a bug between the core and its world, so that the production code needs no
@@ -135,7 +135,7 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 		compact: random.New(cfg.Seed, "compact"), clocks: random.New(cfg.Seed, "clocks"),
 		voters: random.New(cfg.Seed, "voters"), numbers: random.New(cfg.Seed, "numbers"),
 		removed: random.New(cfg.Seed, "removed"), volumes: random.New(cfg.Seed, "volumes"),
-		hardship: random.New(cfg.Seed, "hardship"),
+		hardship: random.New(cfg.Seed, "hardship"), leases: random.New(cfg.Seed, "leases"),
 	}
 	w.weather = drawWeather(random.New(cfg.Seed, "weather"), cfg.Calm)
 	if !cfg.Calm {
@@ -150,6 +150,9 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 	}
 	if cfg.Sync {
 		w.pairs = newPairs(w)
+	}
+	if !cfg.Calm {
+		w.weather.drawLeases(random.New(cfg.Seed, "weather of leases"), 0.4)
 	}
 	w.ranks = newRanks(w)
 	if h.weather != nil {

@@ -91,7 +91,7 @@ func coreRules() []Rule {
 			"api", "crdt", "host", "identity", "internal/base/queue", "internal/diagnose/explain", "internal/diagnose/finding",
 			"internal/spec/admit", "kinds/...", "lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault",
 			"volumes/record", "volumes/volumetest", "internal/data/pair", "internal/data/pair/pairtest", "internal/machine/stephost",
-			"internal/spec/stepview",
+			"internal/spec/stepview", "internal/spec/grace",
 		}},
 		{Of: "sim/disk", Own: []string{"crdt"}},
 		{Of: "sim/random", Own: []string{"crdt", "quorum"}},

@@ -116,12 +116,16 @@ func timeRows(cuts []map[string]outcome) (rows []report.Row) {
 		slices.SortFunc(list, func(a, b outcome) int { return cmp.Compare(a.down, b.down) })
 		median := list[len(list)/2]
 
-		rows = append(rows, each.limits.row(each.what, median.down), report.Row{
-			What: "  predicted by plan --lose", Target: "within " + predictWithin.String(),
-			Measured: seconds(median.predicted), Ratio: met((median.predicted - median.down).Abs() <= predictWithin),
-		})
+		rows = append(rows, each.limits.row(each.what, median.down), predictionRow(median.predicted, median.down))
 	}
 	return rows
+}
+
+func predictionRow(predicted, measured time.Duration) report.Row {
+	return report.Row{
+		What: "  predicted by plan --lose", Target: "within " + predictWithin.String(),
+		Measured: seconds(predicted), Ratio: met((predicted - measured).Abs() <= predictWithin),
+	}
 }
 
 // requestRows returns the failed requests of all cuts and cases. A median would hide a round with failures.

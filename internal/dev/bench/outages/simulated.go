@@ -11,22 +11,26 @@ import (
 	"starling.dev/starling/internal/dev/bench/report"
 )
 
-// syncRow returns the slowest of some simulated failovers of a synchronous volume. The simulator's scenarios are tests, so it reads
-// the output of one. That also has the figure if the test fails on its own limit.
+// syncRow returns the median of some simulated failovers of a synchronous volume, and its prediction. The simulator's scenarios are
+// tests, so it reads the output of one. That also has the figures if the test fails on its own limit.
 func syncRow(ctx context.Context, rounds int) ([]report.Row, error) {
 	cmd := exec.CommandContext(ctx, "go", "test", "./sim", "-count=1", "-v", "-run", "^TestSyncFailsOverWithin")
 	cmd.Env = append(os.Environ(), fmt.Sprint("SEEDS=", rounds))
 	out, err := cmd.CombinedOutput()
 
-	match := regexp.MustCompile(`the new home was chosen after \S+ to (\S+)`).FindSubmatch(out)
+	match := regexp.MustCompile(`median (\S+), predicted (\S+)`).FindSubmatch(out)
 	if match == nil {
 		return nil, fmt.Errorf("%s printed no time (%v): %s", cmd, err, out)
 	}
-	slowest, err := time.ParseDuration(string(match[1]))
+	median, err := time.ParseDuration(string(match[1]))
+	if err != nil {
+		return nil, err
+	}
+	predicted, err := time.ParseDuration(string(match[2]))
 	if err != nil {
 		return nil, err
 	}
 
 	target := limits{must: 12 * time.Second, aim: 9 * time.Second}
-	return []report.Row{target.row("a new home for a synchronous volume, simulated, at worst", slowest)}, nil
+	return []report.Row{target.row("a new home for a synchronous volume, simulated", median), predictionRow(predicted, median)}, nil
 }
