@@ -58,6 +58,9 @@ func (c Running) Throttled() (time.Duration, error) {
 	return readThrottled(controlPath(cgroupRoot, c.cgroup(), "cpu.stat", cgroups.Mode() == cgroups.Unified))
 }
 
+// Freezes returns the freezes of the container's pod, like [Leases.Freezes].
+func (c Running) Freezes() Freezes { return readFreezes(deadlineFile(c.Namespace, c.PodID)) }
+
 func readThrottled(path string) (time.Duration, error) {
 	periods, err := readCounter(path, "nr_throttled")
 	return time.Duration(periods) * cpuPeriod * time.Microsecond, err

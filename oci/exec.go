@@ -52,8 +52,13 @@ var ErrNotRunning = errors.New("the container is not running")
 const outputPatience = 2 * time.Second
 
 // Exec runs a command in a container's namespaces and limits, and returns its exit code. It
-// kills the command when ctx ends.
+// kills the command when ctx ends. In a pod that its guard has frozen, it returns [ErrNotRunning].
 func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec) (uint32, error) {
+	// The start would hang until the thaw or the kill.
+	if readFreezes(deadlineFile(r.cfg.Namespace, podID)).IsFrozen() {
+		return 0, fmt.Errorf("%w: its pod is frozen, since the lease has run out", ErrNotRunning)
+	}
+
 	inside := r.in(ctx)
 	task, err := r.runningTask(inside, podID, container)
 	if err == nil && len(e.Args) == 0 {

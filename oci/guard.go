@@ -174,7 +174,7 @@ func (g *guard) stop(ctx context.Context, tenure uint64) {
 	case len(processes(g.cgroup)) == 0:
 		g.thaw()
 	case g.freezes.IsFrozen():
-		if !areContainersFrozen(g.cgroup) {
+		if !staysFrozen(g.cgroup) {
 			g.kill()
 		}
 	case g.killing || tenure == 0 || !g.freeze(ctx, tenure):
@@ -212,9 +212,7 @@ func (g *guard) thaw() {
 }
 
 func (g *guard) kill() {
-	// Without this file the end is shown as an exit with code 137. The peer looks for it as soon as the container has ended.
-	_ = os.WriteFile(killedFile(g.file), nil, 0o600)
-	killCgroup(g.cgroup, processes(g.cgroup))
+	killUnleased(g.file, g.cgroup)
 	g.killing = true
 	g.thaw()
 }

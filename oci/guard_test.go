@@ -78,6 +78,26 @@ func TestAPodThawsWhenItsLeaseReturns(t *testing.T) {
 	}
 }
 
+// An exec probe may be starting at the moment of the freeze.
+func TestACommandThatJoinsAFrozenContainerDoesNotKillIt(t *testing.T) {
+	p := newFrozenPod(t, "joins")
+	for range 100 {
+		victim(t, p.cgroup)
+		if !staysFrozen(p.cgroup) {
+			t.Fatal("the guard takes the command for a container that runs")
+		}
+	}
+
+	p.renew(firstTenure, time.Hour)
+	p.await("the thaw", func() bool { return !p.Freezes(p.id).IsFrozen() })
+	if p.hasEnded() || staysFrozen(p.cgroup) {
+		t.Error("the pod does not run after the thaw")
+	}
+	if err := p.Drop(p.id); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAFrozenPodIsKilled(t *testing.T) {
 	causes := map[string]func(frozenPod) error{
 		"another-holder": func(p frozenPod) error {
@@ -90,6 +110,10 @@ func TestAFrozenPodIsKilled(t *testing.T) {
 		"another-container": func(p frozenPod) error {
 			started := victim(p.t, filepath.Join(p.cgroup, "late"))
 			<-started
+			return nil
+		},
+		"thawed-by-another-program": func(p frozenPod) error {
+			freezeContainers(p.cgroup, false)
 			return nil
 		},
 		"dropped":  func(p frozenPod) error { return p.Drop(p.id) },

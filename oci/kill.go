@@ -23,6 +23,21 @@ func Kill(ctx context.Context, namespace, podID string) error {
 	return nil
 }
 
+// killIfFrozen kills all processes of a pod that its guard has frozen. With cgroup v1, SIGKILL alone would not end them.
+func killIfFrozen(namespace, podID string) {
+	file, cgroup := deadlineFile(namespace, podID), podCgroup(namespace, podID)
+	if readFreezes(file).IsFrozen() {
+		killUnleased(file, cgroup)
+	}
+}
+
+// killUnleased kills the processes of a pod whose lease has run out.
+func killUnleased(file, cgroup string) {
+	// Without this file the end is shown as an exit with code 137. The peer looks for it as soon as the container has ended.
+	_ = os.WriteFile(killedFile(file), nil, 0o600)
+	killCgroup(cgroup, processes(cgroup))
+}
+
 // emptyCgroup kills the processes in and below a cgroup, and waits until they have ended.
 func emptyCgroup(ctx context.Context, cgroup string) error {
 	for {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,9 @@ import (
 
 // A peer and the guard of a pod talk through files in [LeaseDir]. Either may be of an earlier release, so the deadline file holds
 // just one number, and the other files are optional.
+
+// deadlineFile returns the file with the end of a pod's lease. The peer writes it.
+func deadlineFile(namespace, podID string) string { return filepath.Join(LeaseDir(namespace), podID) }
 
 // tenureFile returns the file with the tenure of a lease, after the last deadline that it is true for. The peer writes it.
 func tenureFile(file string) string { return file + ".tenure" }

@@ -69,7 +69,7 @@ func (l *Leases) Tell(lease host.Lease) {
 	}
 	if _, err := os.Stat(l.file(lease.ID)); lease.Held && err == nil {
 		if err := writeDeadline(l.file(lease.ID), lease); err != nil {
-			l.cfg.Logger.Error("a leased pod will be killed: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
+			l.cfg.Logger.Error("a leased pod will be stopped: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
 		}
 		if guardIsGone(l.file(lease.ID)) {
 			go l.replaceGuard(lease.ID)
@@ -134,11 +134,8 @@ func (l *Leases) Drop(podID string) error {
 
 // endGuard removes the deadline file of a pod. Its guard, if there is one, then ends. A frozen pod is killed.
 func endGuard(namespace, podID string) error {
-	file := filepath.Join(LeaseDir(namespace), podID)
-	if readFreezes(file).IsFrozen() { // its guard may have been killed
-		cgroup := podCgroup(namespace, podID)
-		killCgroup(cgroup, processes(cgroup))
-	}
+	file := deadlineFile(namespace, podID)
+	killIfFrozen(namespace, podID) // its guard may have been killed
 	for _, file := range []string{file, tenureFile(file), freezesFile(file), killedFile(file)} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("end the guard of a lease: %w", err)
@@ -169,7 +166,7 @@ func (l *Leases) Unfreezing() (podIDs []string) {
 	return podIDs
 }
 
-func (l *Leases) file(podID string) string { return filepath.Join(LeaseDir(l.cfg.Namespace), podID) }
+func (l *Leases) file(podID string) string { return deadlineFile(l.cfg.Namespace, podID) }
 
 // guard writes the deadline and ensures that a guard watches it.
 func (l *Leases) guard(ctx context.Context, podID string) error {

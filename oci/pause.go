@@ -15,14 +15,22 @@ import (
 )
 
 // freezer names the files and values that freeze a cgroup.
-type freezer struct{ root, control, state, on, off, frozen string }
+type freezer struct {
+	root string
+	// The file control takes on or off. The file asked holds 1 from then on, and state contains frozen once all processes have stopped.
+	control, asked, state string
+	on, off, frozen       string
+}
 
 func machineFreezer() freezer {
 	if _, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers")); err != nil { // cgroup v1
 		const file = "freezer.state"
-		return freezer{root: cgroupRoot + "/freezer", control: file, state: file, on: "FROZEN", off: "THAWED", frozen: "FROZEN"}
+		return freezer{
+			root: cgroupRoot + "/freezer", control: file, asked: "freezer.self_freezing", state: file, on: "FROZEN", off: "THAWED", frozen: "FROZEN",
+		}
 	}
-	return freezer{root: cgroupRoot, control: "cgroup.freeze", state: "cgroup.events", on: "1", off: "0", frozen: "frozen 1"}
+	const file = "cgroup.freeze"
+	return freezer{root: cgroupRoot, control: file, asked: file, state: "cgroup.events", on: "1", off: "0", frozen: "frozen 1"}
 }
 
 func (f freezer) set(dir string, frozen bool) error {
@@ -68,6 +76,18 @@ func areContainersFrozen(cgroup string) bool {
 		}
 	}
 	return !slices.ContainsFunc(all, func(pid int) bool { return !frozen[pid] })
+}
+
+// staysFrozen reports whether no process of a pod can run, after [areContainersFrozen] has held. Unlike that, it accepts a command that
+// runc is just adding to a frozen container, which stops before its program begins.
+func staysFrozen(cgroup string) bool {
+	f := machineFreezer()
+	children := f.children(cgroup)
+	canRun := func(dir string) bool {
+		asked, _ := number(filepath.Join(dir, f.asked))
+		return asked != 1 && len(processesBelow(dir)) > 0
+	}
+	return len(children) > 0 && !slices.ContainsFunc(children, canRun) && len(listed(f.root+cgroup+"/cgroup.procs")) == 0
 }
 
 // Pause freezes all processes of a pod and waits until they have stopped, or thaws them.

@@ -132,6 +132,7 @@ func endTask(ctx context.Context, r *Runtime, task containerd.Task, rec *record)
 			return ctx.Err()
 		case <-patience.C:
 			graceOver = rec.Signalled != 0
+			killIfFrozen(r.cfg.Namespace, rec.PodID)
 			if err := kill(ctx, task, syscall.SIGKILL, rec.Phase == phaseRunning); err != nil {
 				return err
 			}

@@ -27,6 +27,7 @@ const (
 	OpenFilesExhausted    = "OpenFilesExhausted"
 	ErrorInLogFile        = "ErrorInLogFile"
 	KilledAtStop          = "KilledAtStop"
+	LeaseLapsed           = "LeaseLapsed"
 	OutputStopped         = "OutputStopped"
 	ProcessOOMKilled      = "ProcessOOMKilled"
 	ShareDown             = "ShareDown"
