@@ -15,7 +15,7 @@ import (
 )
 
 // awaitLease is the advice for a step that waits for the voters although a majority of them is reachable.
-const awaitLease = "Wait: a majority of the voters is reachable, and a lease expires 17 seconds after its last renewal. " +
+const awaitLease = "Wait: a majority of the voters is reachable, and a lease expires at most 17 seconds after its last renewal. " +
 	"If this lasts, run `peer doctor`."
 
 // cause explains the step at the end of a chain, in the words of the object's kind if that has any.

@@ -18,11 +18,20 @@ import (
 type tcpHistory struct {
 	begun     bool
 	overflows eventCounter
+	freezes   oci.Freezes // of the pod, at the last look
 	// repeats is the latest count of repeated first packets, and calm the one before the present series.
 	repeats, calm uint64
 	// silent is a destination of the series, or zero. first and last are the looks that found it waiting.
 	silent      container.Unanswered
 	first, last time.Time
+}
+
+// excuseFreeze ignores the overflows since the last look if the pod was frozen in that time. Its program could not accept anything.
+func (h *tcpHistory) excuseFreeze(n oci.TCPCounters, f oci.Freezes) {
+	if f.IsFrozen() || f != h.freezes {
+		h.overflows.count = n.ListenOverflows
+	}
+	h.freezes = f
 }
 
 // update records a look. waiting lists the silent destinations. That reads a table of the whole machine, so it is called only after a

@@ -56,3 +56,24 @@ func TestUnansweredConnectionsNameOtherMachinesOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullAcceptQueueIsNoFaultOfAFrozenProgram(t *testing.T) {
+	now, n := time.Unix(1e9, 0), oci.TCPCounters{}
+	var h tcpHistory
+	after := func(what string, overflows uint64, f oci.Freezes, want int) {
+		t.Helper()
+		now = now.Add(30 * time.Second)
+		n.ListenOverflows += overflows
+		h.excuseFreeze(n, f)
+		if got := container.SnapshotRules.Judge(container.Snapshot{Network: h.update(n, now, nil)}); len(got) != want {
+			t.Errorf("%s: got %v; want %d findings", what, got, want)
+		}
+	}
+
+	frozen, thawed := oci.Freezes{Count: 1, Began: 1}, oci.Freezes{Count: 1, Began: 1, Ended: 2}
+	after("at first", 0, oci.Freezes{}, 0)
+	after("frozen", 9, frozen, 0)
+	after("still frozen", 9, frozen, 0)
+	after("thawed since the last look", 9, thawed, 0)
+	after("later", 9, thawed, 1)
+}

@@ -42,7 +42,9 @@ func (k *Containers) limits(network *Network) observe.Check {
 				c.readProcesses()
 			}
 			if c.ownsNetwork {
-				c.Network = h.tcp.update(c.process.TCPCounters(), now, func() []container.Unanswered { return network.silentServers(c) })
+				tcp := c.process.TCPCounters()
+				h.tcp.excuseFreeze(tcp, c.process.Freezes())
+				c.Network = h.tcp.update(tcp, now, func() []container.Unanswered { return network.silentServers(c) })
 			}
 			c.Network.Vacant, c.Network.VacantIn = k.vacantAddress(c.setup)
 			found = append(found, container.SnapshotRules.Judge(c.Snapshot)...)

@@ -26,7 +26,13 @@ func (k *Containers) details() observe.Check {
 
 		empty, _ := listings.run(ctx, machineDirs(running), func(dir string, _ bool) bool { return files.IsEmptyDir(dir) })
 		unopened := k.Data.Unopened()
+		seenPods := map[string]bool{}
 		for _, c := range running {
+			if !seenPods[c.process.PodID] {
+				c.Freezes = pastFreezes(c.process.Freezes(), oci.BootTime())
+			}
+			seenPods[c.process.PodID] = true
+
 			masked := k.maskOf(ctx, c.Pod, c.process.PodID, c.confidential)
 			c.Output, c.Values = k.output(c, masked), k.values(c.setup)
 
@@ -47,6 +53,14 @@ func (k *Containers) details() observe.Check {
 		}
 		return found, nil
 	})
+}
+
+// pastFreezes returns zero while a pod is frozen.
+func pastFreezes(f oci.Freezes, now time.Duration) container.Freezes {
+	if f.Count == 0 || f.IsFrozen() {
+		return container.Freezes{}
+	}
+	return container.Freezes{Count: f.Count, Lasted: f.Ended - f.Began, Age: now - f.Ended}
 }
 
 // output selects lines of a container's recent output, and of its log files.

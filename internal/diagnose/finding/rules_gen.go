@@ -14,6 +14,7 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"MountHidesFiles", "A config, secret or tmpfs hides files of the image, or a volume has older versions of them. Only `why` shows that."}},
 	{"Pod", Doc{"InitSlow", "`why` quotes the last line of an init container that has run for a minute."}},
 	{"Pod", Doc{"ProcessOOMKilled", "The kernel killed a process of a running container for lack of memory. The warning ends 5 minutes later."}},
+	{"Pod", Doc{"LeaseLapsed", "In the last 24 hours, a pod was frozen because its lease had run out. Only `why` shows that, with the count on its machine."}},
 	{"Pod", Doc{"AwaitsLock", "A container waits for a file lock of another pod or of a program of the machine. A cause of slowness and of closed " + "ports."}},
 	{"Pod", Doc{"ErrorInLogFile", "`why` quotes an error from the last 100 lines of a log file that a container has written in the last 5 minutes. It reads" + " up to 4 files named `*.log`, `*_log`, `*.err` or `nohup.out`, outside of mounts."}},
 	{"Pod", Doc{"MemoryThrashing", "A container can't free 85 % of its memory limit, and reads 500 evicted pages a second again. A cause of slowness."}},

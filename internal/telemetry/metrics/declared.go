@@ -54,6 +54,7 @@ func OfMachine() []Family {
 		gauge("starling_container_memory_limit_bytes", container, "Memory limit of the container, if it has one."),
 		counter("starling_container_restarts_total", container, "Number of times that the container was restarted after it exited or failed."),
 		counter("starling_container_kills_total", kill, "Number of kills in the container since the peer started, for memory or for disk."),
+		counter("starling_pod_freezes_total", pod, "Number of times that a pod with a lease was frozen on this machine, since that ran out."),
 		counter("starling_pod_network_received_bytes_total", pod, "Bytes that the pod's containers have received."),
 		counter("starling_pod_network_sent_bytes_total", pod, "Bytes that the pod's containers have sent."),
 

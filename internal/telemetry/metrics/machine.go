@@ -60,6 +60,9 @@ func addPod(s *scrape, self string, p usage.Pod, meter *usage.Meter) {
 		s.set("starling_pod_network_received_bytes_total", float64(p.Network.Received), pod...)
 		s.set("starling_pod_network_sent_bytes_total", float64(p.Network.Sent), pod...)
 	}
+	if freezes, leased := usage.Freezes(p); leased {
+		s.set("starling_pod_freezes_total", float64(freezes), pod...)
+	}
 
 	for _, c := range p.Containers {
 		labels := append(pod, c.Name)

@@ -23,6 +23,7 @@ type Pod struct {
 	Linked  bool
 
 	id, link string
+	leased   bool
 }
 
 // Container is a container of a [Pod]. Its counters begin at zero with each start.
@@ -50,6 +51,7 @@ func podOf(o *lifecycle.Object, machine, scope string) (Pod, bool) {
 
 	p := Pod{Key: o.Key, Owner: ownerOf(o), id: o.ID, link: netstack.HostLink(scope, o.ID)}
 	status := o.Results["container"].Outputs
+	p.leased = status.Has("status.fence")
 	for _, name := range status.Keys("status.containers") {
 		is, wants := api.Child("status.containers", name), api.Child("spec.containers", name)
 		if status.Has(is + ".exit") {
@@ -78,6 +80,14 @@ func (p Pod) container(name string) Container {
 		return p.Containers[i]
 	}
 	return Container{}
+}
+
+// Freezes reads how often a pod was frozen on this machine because its lease had run out, and reports whether it has a lease.
+func Freezes(p Pod) (count int, leased bool) {
+	if !p.leased {
+		return 0, false
+	}
+	return p.Containers[0].Process.Freezes().Count, true
 }
 
 // hasNewContainer reports whether a container has started since an earlier state of the pod.

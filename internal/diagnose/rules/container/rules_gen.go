@@ -22,6 +22,7 @@ var SnapshotRules = rules.Set[Snapshot]{
 	mountHidesFiles,
 	initSlow,
 	oomKilled,
+	leaseLapsed,
 	lastLine,
 	awaitsLock,
 	errorInLogFile,

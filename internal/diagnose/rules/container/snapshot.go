@@ -24,6 +24,7 @@ type Snapshot struct {
 	Mounts  []Mount
 	Values  []Value
 	Overrun Overrun
+	Freezes Freezes
 }
 
 // Kernel holds the state of a container's cgroup and processes.
@@ -146,3 +147,11 @@ type Lock struct {
 
 // Overrun describes a container's last stop, if that ended with SIGKILL.
 type Overrun struct{ Grace, Age time.Duration }
+
+// Freezes describes how a pod was frozen because its lease had run out. Only one container of a pod has them, and none during a freeze,
+// which the step ready reports.
+type Freezes struct {
+	Count int
+	// Lasted is the length of the last one, and Age the time since its end.
+	Lasted, Age time.Duration
+}
