@@ -130,14 +130,20 @@ func TestFailover(t *testing.T) {
 	pg.keepsAll(t, "the start")
 	c.fill(t, bulk()/2)
 	name := c.current(t, 1, "deployment/pg").status("slots.0.pod")
-	for _, lose := range []func() error{
-		func() error { return cmp.Or(c.lab.Partition([][]int{{1, 3}, {2}}), c.lab.KillPeer(2)) },
-		func() error {
+	for _, lose := range []func(pid int64) (acked int64){
+		func(int64) int64 {
+			check(t, cmp.Or(c.lab.Partition([][]int{{1, 3}, {2}}), c.lab.KillPeer(2)))
+			return pg.acked.Load()
+		},
+		func(pid int64) int64 {
 			check(t, c.lab.KillPeer(2))
 			until(t, "the volume waits for the peer", func() bool {
 				return strings.Contains(c.ask(t, 1, "", "why", "volume/pg-0-data").String(), "the kernel of m2 still answers")
 			})
-			return c.lab.Kill(t.Context(), 2)
+			until(t, "the database no longer runs", func() bool { return isFrozen(pid) || !alive(pid) })
+			acked := pg.acked.Load() // the failover may follow the cut at once
+			check(t, c.lab.Kill(t.Context(), 2))
+			return acked
 		},
 	} {
 		c.moveTo(t, "pg-0-data", "m2")
@@ -145,10 +151,7 @@ func TestFailover(t *testing.T) {
 		c.awaitCopy(t, "pg-0-data")
 		old, home := c.awaitReady(t, 1, name).number("containers.app.pid"), c.data(t, 1, "pg-0-data", "home")
 		pg.missing(t)
-		if err := lose(); err != nil {
-			t.Fatal(err)
-		}
-		acked := pg.acked.Load()
+		acked := lose(old)
 		c.await(t, 1, "volume/pg-0-data", "failing over", func(s seen) bool { return s.status("machine") != "m2" })
 		var waiting string
 		until(t, "why names the lease, or the failover has ended", func() bool {
@@ -159,7 +162,7 @@ func TestFailover(t *testing.T) {
 			t.Errorf("the quorum is intact:\n%s", waiting)
 		}
 		c.await(t, 1, name, "placed elsewhere", func(s seen) bool { return s.status("machine") != "m2" })
-		if alive(old) {
+		if !isFrozen(old) && alive(old) {
 			t.Fatal("the old instance still runs")
 		}
 		if n := pg.missing(t) - lost; n > acked+1-copied {
@@ -168,6 +171,7 @@ func TestFailover(t *testing.T) {
 		why := c.must(t, 1, "why", "deployment/pg")
 		says(t, why, "failed over from m2", "seconds of writes")
 		pg.lostAtMostAsReported(t, copied, why)
+		until(t, "the old instance is killed without its peer", func() bool { return !alive(old) })
 
 		if err := cmp.Or(c.lab.Heal(), c.lab.Start(t.Context(), 2)); err != nil {
 			t.Fatal(err)
