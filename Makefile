@@ -61,9 +61,9 @@ vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; D
 lint: ## Check format, vet, staticcheck, the project's own rules, and the dashboard's JavaScript
 	@unformatted=$$(gofmt -l . | grep -v node_modules || true); \
 	  if [[ -n $$unformatted ]]; then echo "Not formatted (run gofmt -w):"; echo "$$unformatted"; exit 1; fi
-	go vet -tags apps,system ./...
+	go vet -tags apps,stress,system ./...
 	go vet -tags planted ./sim
-	go run honnef.co/go/tools/cmd/staticcheck -tags apps,system ./...
+	go run honnef.co/go/tools/cmd/staticcheck -tags apps,stress,system ./...
 	go test -count=1 -tags system ./internal/dev/lint
 	scripts/web lint
 
@@ -105,10 +105,11 @@ lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACH
 
 ROUNDS := 1000
 STORMS := 1,2,3
-soak: build ## Run a storm of 20 minutes for each of the seeds STORMS=1,2,3; then kill peers and rot disks ROUNDS=1000 times (root)
+STRESS := 30m
+soak: build ## Run a storm of 20 minutes for each seed of STORMS=1,2,3, stress short leases for STRESS=30m, kill peers and rot disks ROUNDS=1000 times (root)
 	@scripts/packages test
 	go run ./internal/dev/soak/storm -peer $(PROGRAM) -seeds $(STORMS)
-	ROUNDS=$(ROUNDS) go test -count=1 -timeout 0 -v -tags system ./internal/dev/soak
+	ROUNDS=$(ROUNDS) STRESS=$(STRESS) go test -count=1 -timeout 0 -v -tags stress,system ./internal/dev/soak
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
 

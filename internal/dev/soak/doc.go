@@ -4,6 +4,10 @@
 //   - TestKilledWriters kills a peer of a lab with SIGKILL while people write to it. After the restart, all acknowledged
 //     writes are there.
 //
+//   - TestShortLeasesUnderStress writes to PostgreSQL on a volume with a grace of 1s, for the duration in STRESS. A saturated processor,
+//     5 % loss and stalls of 3 s, of each peer and of each machine's network, cause no failover and no restart.
+//     It needs the build tag stress, since it would starve other tests.
+//
 //   - TestEntriesThatAreRefused sends entries that are forged, replayed, from another cluster or from a removed
 //     machine. State and log don't change.
 //

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,12 @@ var ownFields = map[string]string{
 	"orders": "volumes: {data: {size: 64Mi, copies: 1, every: 10s, onLoss: failover}},",
 	"wiki":   "sleep: 20s,",
 	"agent":  "perMachine: true,",
+}
+
+// shortFields replace ownFields in a storm with short leases.
+var shortFields = map[string]string{
+	"solo":   "grace: 1s,",
+	"orders": "volumes: {data: {size: 64Mi, copies: 1, every: 10s, onLoss: failover, grace: 1s}},",
 }
 
 // flaw is what makes a revision bad.
@@ -61,7 +68,11 @@ func (s *storm) workload(app string, version int64, f flaw) string {
 		return fmt.Sprintf(`{kind: Job, name: tick, spec: {schedule: "* * * * *", containers: {app: {%s}}}}`, container)
 	}
 	container += `, ports: {http: 8080}, probes: {readiness: {http: ":8080/"}}`
-	return fmt.Sprintf("{kind: Deployment, name: %s, spec: {%s containers: {app: {%s}}}}", app, ownFields[app], container)
+	fields := ownFields[app]
+	if s.short {
+		fields = cmp.Or(shortFields[app], fields)
+	}
+	return fmt.Sprintf("{kind: Deployment, name: %s, spec: {%s containers: {app: {%s}}}}", app, fields, container)
 }
 
 func mood(version int64) string {

@@ -10,6 +10,8 @@
 // and row, and without leftovers or growth. Documented limits don't count: rows that a failover or a rollback with data sets aside,
 // and conflicts between people's edits.
 //
+// With -short, failovers are quick, and leases short.
+//
 // Each step is printed as a line that begins with "step". The flag -schedule runs the steps of such a file instead, so delete lines to
 // find the shortest sequence. The cluster's own choices and its timing don't repeat. With an even seed, the peer of m1 is never ended,
 // so that its leaks add up.

@@ -23,6 +23,7 @@ type options struct {
 	length       time.Duration
 	schedule     []step
 	keep         bool
+	short        bool
 }
 
 func main() {
@@ -38,6 +39,7 @@ func run() (err error) {
 	flag.StringVar(&o.lab, "lab", "storm", "the name of the lab")
 	flag.DurationVar(&o.length, "for", 20*time.Minute, "how long rounds begin, for each seed")
 	flag.BoolVar(&o.keep, "keep", false, "leave the last lab running")
+	flag.BoolVar(&o.short, "short", false, "give a grace of 1s to a database with failover, which shortens its lease, and to a single replica")
 	seeds := flag.String("seeds", "1,2,3", "the seeds, each of which gets a new lab")
 	flag.Func("schedule", "a file with the steps to run, in place of those of the seeds", func(path string) error {
 		text, err := os.ReadFile(path)

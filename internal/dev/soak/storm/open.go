@@ -36,6 +36,7 @@ func open(ctx context.Context, o options, seed uint64, evidence string) (s *stor
 	}
 	closers = append(closers, details.Close)
 	s = newStorm(c, seed, &report{out: os.Stdout, details: details}, filepath.Join(evidence, "witness", "socket"))
+	s.short = o.short
 
 	if err := os.Mkdir(filepath.Dir(s.witness.socket), 0o755); err != nil {
 		return nil, closeStorm, err

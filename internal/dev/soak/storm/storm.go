@@ -17,6 +17,7 @@ import (
 type storm struct {
 	*cluster
 	seed     uint64
+	short    bool // see shortFields
 	report   *report
 	witness  *witness
 	visitors *visitors

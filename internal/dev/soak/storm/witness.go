@@ -72,7 +72,9 @@ func (w *witness) follow(link *net.UnixConn) {
 	}
 
 	i := w.admit(p)
-	link.Write([]byte{1})
+	if _, err := link.Read(make([]byte, 1)); err == nil {
+		w.report.breach("%s has run on m%d after its successor had started", p.app, p.machine)
+	}
 	io.Copy(io.Discard, link)
 
 	w.mu.Lock()
@@ -114,6 +116,8 @@ func (w *witness) admit(p process) int {
 		case other.app != p.app:
 		case p.app == "tick" && other.host == p.host:
 			w.report.breach("the job's run %s has started twice", p.host)
+		case p.app == "orders" && other.machine != p.machine:
+			other.link.Write([]byte{1}) // it may be frozen until its kill, so only an echo shows that it runs
 		case slices.Contains(writers, p.app) && other.runs():
 			w.report.breach("%s has started on m%d while it ran on m%d", p.app, p.machine, other.machine)
 		}
@@ -121,6 +125,7 @@ func (w *witness) admit(p process) int {
 
 	w.report.detail("%s starts on m%d as process %d, with %s", p.host, p.machine, p.pid, p.settings)
 	w.processes = append(w.processes, p)
+	p.link.Write([]byte{1}) // it may go on
 	return len(w.processes) - 1
 }
 

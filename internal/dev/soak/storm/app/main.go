@@ -74,6 +74,7 @@ func serve(app string, unready bool) error {
 		return err
 	}
 	defer witness.Close()
+	go io.Copy(witness, witness) // the echo tells the witness that this process is not frozen
 
 	rows, err := openRows()
 	if err != nil {
