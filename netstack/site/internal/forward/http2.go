@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -9,16 +10,30 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
+
+// The transport resends a request without a body if the backend resets its stream, even with PROTOCOL_ERROR, and then without end.
+// So an exchange counts how often its request is written: at most maxWrites times if it is [Repeatable], and otherwise once.
+const maxWrites = 3
+
+var errReset = errors.New("the backend has reset the request")
 
 func (e *exchange) sendHTTP2(p *pool) (*Response, error) {
 	var mu sync.Mutex // the transport passes informational responses from its own goroutine, maybe after it has failed
 	returned := false
 
+	var writes atomic.Int32
+	isSpent := func() bool { return writes.Load() >= maxWrites || (writes.Load() > 0 && !Repeatable(e.r)) }
+
 	ctx, cancel := context.WithCancel(e.r.Context())
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		WroteHeaders: func() { writes.Add(1) },
 		GotConn: func(httptrace.GotConnInfo) {
+			if isSpent() {
+				cancel()
+			}
 			e.connect() // the transport checks the context once more before it writes
 			e.watchdog.start(cancel)
 		},
@@ -41,6 +56,10 @@ func (e *exchange) sendHTTP2(p *pool) (*Response, error) {
 	if err == nil && e.watchdog.stop() {
 		head.Body.Close()
 		err = ErrTimeout
+	}
+	isStopped := ctx.Err() != nil && e.r.Context().Err() == nil
+	if err != nil && isSpent() && (isStopped || Unsent(err)) {
+		err = errReset // the failure of the resend must not hide that the backend has seen the request
 	}
 	if err != nil {
 		cancel()

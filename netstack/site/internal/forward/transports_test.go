@@ -2,12 +2,16 @@ package forward
 
 import (
 	"context"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/net/http2"
 )
 
 func TestARequestDialsAWaryBackendAfterASilence(t *testing.T) {
@@ -52,6 +56,63 @@ func TestARequestThatIsCanceledBeforeSendingIsUnsent(t *testing.T) {
 		backend.Close()
 		if n := arrived.Load(); n > 0 {
 			t.Errorf("HTTP/2: %t; %d requests have arrived, want none", http2, n)
+		}
+	}
+}
+
+// resetsStreams returns a backend of HTTP/2 that answers each request with PROTOCOL_ERROR, and counts them. It accepts only some
+// connections, since endless resends would use up the ports of the machine.
+func resetsStreams(t *testing.T, arrived *atomic.Int64, connections int) Backend {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+
+	reset := func(c net.Conn) {
+		defer c.Close()
+		_, _ = io.CopyN(io.Discard, c, int64(len(http2.ClientPreface))) // after an error, reading a frame fails too
+		framer := http2.NewFramer(c, c)
+		for err := framer.WriteSettings(); err == nil; {
+			var frame http2.Frame
+			frame, err = framer.ReadFrame()
+			if headers, ok := frame.(*http2.HeadersFrame); ok {
+				arrived.Add(1)
+				err = framer.WriteRSTStream(headers.StreamID, http2.ErrCodeProtocol)
+			}
+		}
+	}
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			connections--
+			if connections == 0 {
+				l.Close()
+			}
+			go reset(c)
+		}
+	}()
+
+	to := backendAt(l)
+	to.HTTP2 = true
+	return to
+}
+
+func TestResetsLeadToFewResendsAndNoneOfAnUnsafeRequest(t *testing.T) {
+	for _, tt := range []struct {
+		method      string
+		connections int
+		want        int64
+	}{
+		{http.MethodPost, 20, 1},
+		{http.MethodPost, 1, 1},
+		{http.MethodGet, 20, maxWrites},
+	} {
+		var arrived atomic.Int64
+		var client Client
+		r := httptest.NewRequestWithContext(t.Context(), tt.method, "/", nil)
+		_, err := client.Send(httptest.NewRecorder(), r, resetsStreams(t, &arrived, tt.connections), 0)
+		if err == nil || Unsent(err) || arrived.Load() != tt.want {
+			t.Errorf("%+v: got %v after %d requests, and want an error that counts as sent", tt, err, arrived.Load())
 		}
 	}
 }
