@@ -34,7 +34,8 @@ type StandbyStore interface {
 	// Room returns the room on their disk.
 	Room(ctx context.Context) (pressure.Room, error)
 	// Evict removes all unneeded images. Those with some digests are needed only if a pod here uses them, or a spec names them.
-	Evict(ctx context.Context, digests []string) error
+	// The images in keep stay. It also removes the parts of all downloads that have stopped.
+	Evict(ctx context.Context, digests, keep []string) error
 }
 
 // StandbyConfig configures a [Standby].
@@ -53,13 +54,18 @@ type Standby struct {
 	due map[string]time.Time
 	// evicted is true from an eviction until the next fetch.
 	evicted bool
-	// freed is the room that the last eviction has gained. Fetching resumes only if twice as much is spare, or else the same images
-	// would be fetched and evicted for ever.
-	freed struct{ bytes, inodes uint64 }
+	// dropped has the room that an image had taken when it was dropped for lack of room. It is fetched again only if twice as much is
+	// spare, or else it would be fetched and dropped for ever.
+	dropped map[string]usage
 }
 
+// usage is an amount of a disk.
+type usage struct{ bytes, inodes uint64 }
+
 // NewStandby returns a standby. It starts nothing.
-func NewStandby(cfg StandbyConfig) *Standby { return &Standby{cfg: cfg, due: map[string]time.Time{}} }
+func NewStandby(cfg StandbyConfig) *Standby {
+	return &Standby{cfg: cfg, due: map[string]time.Time{}, dropped: map[string]usage{}}
+}
 
 // Run follows the wanted images. Failures are only logged, because later rounds try again.
 func (s *Standby) Run(ctx context.Context) error {
@@ -72,42 +78,87 @@ func (s *Standby) Run(ctx context.Context) error {
 		}
 
 		maps.DeleteFunc(s.due, func(_ string, due time.Time) bool { return time.Since(due) > imageHold })
+		known := slices.AppendSeq(slices.Clone(wanted), maps.Keys(s.due))
+		maps.DeleteFunc(s.dropped, func(ref string, _ usage) bool { return !slices.Contains(known, ref) })
+
 		for _, ref := range wanted {
-			s.fetch(ctx, ref)
+			s.fetch(ctx, ref, known)
 		}
-		if !s.evicted && len(wanted)+len(s.due) > 0 {
-			s.relieve(ctx, slices.AppendSeq(wanted, maps.Keys(s.due)))
+		if !s.evicted && len(known) > 0 {
+			s.relieve(ctx, known)
 		}
 	}
 	return nil
 }
 
-// fetch gets an image if that is due, for as long as nothing is in the way.
-func (s *Standby) fetch(ctx context.Context, ref string) {
-	if time.Now().Before(s.due[ref]) || !s.mayFetch(ctx, ref) {
+// fetch gets an image if that is due and there is room. If the room runs out, it drops that image and keeps the other known ones.
+func (s *Standby) fetch(ctx context.Context, ref string, known []string) {
+	if time.Now().Before(s.due[ref]) || s.isOtherArriving(ref) {
 		return
 	}
-	s.evicted = false
+	before, err := s.cfg.Store.Room(ctx)
+	if err != nil || !allowsFetch(before, s.dropped[ref]) {
+		return
+	}
 
+	s.evicted = false
+	last := s.download(ctx, ref, before)
+	if !allowsFetch(last, usage{}) {
+		s.drop(ctx, ref, known, before, last)
+	}
+}
+
+// download fetches an image for as long as nothing is in the way. It returns the last room that it has seen.
+func (s *Standby) download(ctx context.Context, ref string, room pressure.Room) pressure.Room {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1) // for the only result
 	go func() { done <- s.cfg.Store.Fetch(ctx, ref) }()
 
 	for {
+		hasEnded := false
 		select {
 		case err := <-done:
 			s.note(ref, err)
-			return
+			hasEnded = true
 		case <-time.After(yieldLook):
 		}
 
-		if !s.mayFetch(ctx, ref) {
-			cancel() // the next fetch continues with the parts that have arrived
+		now, err := s.cfg.Store.Room(ctx)
+		if err == nil {
+			room = now
+		}
+		if hasEnded {
+			return room
+		}
+		if err != nil || !allowsFetch(room, usage{}) || s.isOtherArriving(ref) {
+			cancel() // unless the image is dropped, the next fetch continues with the parts that have arrived
 			<-done
-			return
+			return room
 		}
 	}
+}
+
+// drop removes an image whose fetch has reduced the room from before to least, and backs off.
+func (s *Standby) drop(ctx context.Context, ref string, known []string, before, least pressure.Room) {
+	s.cfg.Log.Warn("the disk has no room for an image for a failover", "image", ref)
+	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == ref })
+	err := s.cfg.Store.Evict(ctx, digestsOf([]string{ref}), others)
+	if err != nil {
+		s.cfg.Log.Warn("can't remove an image for a failover", "image", ref, "error", err)
+	}
+
+	after, err := s.cfg.Store.Room(ctx)
+	if err != nil {
+		after = before
+	}
+
+	// Others may have written during the fetch, and the eviction may have removed more than this image.
+	s.dropped[ref] = usage{
+		bytes:  minus(min(before.Free, after.Free), least.Free),
+		inodes: minus(min(before.FreeInodes, after.FreeInodes), least.FreeInodes),
+	}
+	s.due[ref] = time.Now().Add(standbyCheck)
 }
 
 func (s *Standby) note(ref string, err error) {
@@ -127,17 +178,16 @@ func (s *Standby) note(ref string, err error) {
 	}
 }
 
-// mayFetch reports whether the disk has room, and no other image is arriving.
-func (s *Standby) mayFetch(ctx context.Context, ref string) bool {
-	if slices.ContainsFunc(s.cfg.Store.Arriving(), func(other string) bool { return other != ref }) {
-		return false
-	}
+func (s *Standby) isOtherArriving(ref string) bool {
+	return slices.ContainsFunc(s.cfg.Store.Arriving(), func(other string) bool { return other != ref })
+}
 
-	room, err := s.cfg.Store.Room(ctx)
-	if s.evicted {
-		room.Free, room.FreeInodes = minus(room.Free, 2*s.freed.bytes), minus(room.FreeInodes, 2*s.freed.inodes)
-	}
-	return err == nil && !isShort(room)
+// allowsFetch reports whether a disk has three times the room that a machine needs to take pods, and twice an image's usage on top.
+// So a fetch stops well before the disk is short, and never causes the eviction of other images.
+func allowsFetch(room pressure.Room, image usage) bool {
+	room.Free = minus(room.Free, 2*image.bytes) * 2 / 3
+	room.FreeInodes = minus(room.FreeInodes, 2*image.inodes) * 2 / 3
+	return !isShort(room)
 }
 
 // isShort reports whether a disk has less than twice the room that a machine needs to take pods.
@@ -145,27 +195,28 @@ func isShort(room pressure.Room) bool { return room.Lacks(true) != "" }
 
 // relieve evicts some images if the disk is short.
 func (s *Standby) relieve(ctx context.Context, refs []string) {
-	before, err := s.cfg.Store.Room(ctx)
-	if err != nil || !isShort(before) {
+	room, err := s.cfg.Store.Room(ctx)
+	if err != nil || !isShort(room) {
 		return
 	}
 
-	var digests []string
+	if err := s.cfg.Store.Evict(ctx, digestsOf(refs), nil); err != nil {
+		s.cfg.Log.Warn("can't remove the images for failovers from a full disk", "error", err)
+		return
+	}
+	s.cfg.Log.Warn("the disk is nearly full, so this machine keeps no images for failovers")
+	s.evicted = true
+	clear(s.due)
+}
+
+// digestsOf returns the digests of the references that have one.
+func digestsOf(refs []string) (digests []string) {
 	for _, ref := range refs {
 		if _, digest, ok := strings.Cut(ref, "@"); ok {
 			digests = append(digests, digest)
 		}
 	}
-	if err := s.cfg.Store.Evict(ctx, digests); err != nil {
-		s.cfg.Log.Warn("can't remove the images for failovers from a full disk", "error", err)
-		return
-	}
-	s.cfg.Log.Warn("the disk is nearly full, so this machine keeps no images for failovers")
-
-	after, _ := s.cfg.Store.Room(ctx) // after an error, nothing counts as freed
-	s.freed.bytes, s.freed.inodes = minus(after.Free, before.Free), minus(after.FreeInodes, before.FreeInodes)
-	s.evicted = true
-	clear(s.due)
+	return digests
 }
 
 // minus subtracts, down to 0.

@@ -29,7 +29,9 @@ func (s Store) Room(ctx context.Context) (pressure.Room, error) {
 }
 
 // Evict implements [StandbyStore].
-func (s Store) Evict(ctx context.Context, digests []string) error {
-	_, err := s.Images.Collect(ctx, func(ctx context.Context) (imagestore.Needed, error) { return s.Needed(ctx, digests) }, 0)
+func (s Store) Evict(ctx context.Context, digests, keep []string) error {
+	needed := func(ctx context.Context) (imagestore.Needed, error) { return s.Needed(ctx, digests) }
+	kept := func(context.Context) ([]string, error) { return keep, nil }
+	_, err := s.Images.Collect(ctx, WithStandby(needed, kept), 0)
 	return err
 }
