@@ -18,8 +18,10 @@ const (
 var balancerFields = []api.Field{
 	{Path: fieldProxyProtocol, Type: api.TypeBool, Since: features.Failover,
 		Doc: "Whether connections from trustedProxies may begin with a header of the PROXY protocol, version 1 or 2, which names the " +
-			"visitor. Connections without one are served too. A site refuses a connection with a header unless it has this field and " +
-			"trusts the sender. A machine's limits on connections and requests count all visitors of a balancer as one client."},
+			"visitor. Without a header, the sender counts as the visitor. X-Forwarded-* is believed only if a header names one of " +
+			"trustedProxies, such as a CDN in front of the balancer. A site refuses a connection with a header unless it has this field " +
+			"and trusts the sender. At its limits on connections and requests, a machine takes from the sender that has most, and " +
+			"there from the visitor that has most."},
 	{Path: fieldHealthEnabled, Type: api.TypeBool, Since: features.Failover,
 		Doc: "Whether each machine answers /.well-known/starling/health itself: with 200, or with 503 while it is drained or shuts " +
 			"down. That applies to the site's hosts, and to requests with an IP address or nothing as their host. The answer does " +

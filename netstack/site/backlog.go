@@ -96,6 +96,7 @@ func (s *stall) expire() {
 	b.stalled++
 	if b.stalled == 1 {
 		b.place = b.places.Enter(lobby.AddressOf(b.conn.RemoteAddr().String()), func() { go b.conn.Close() })
+		b.place.SetVisitor(proxyHeaderOf(b.conn).visitor)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/internal/base/lobby"
-	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/netstack/site/internal/filter"
 )
 
@@ -29,13 +28,15 @@ func senderOf(remote string) netip.Addr { return lobby.AddressOf(remote).Unmap()
 const maxProxies = 8
 
 // originOf follows X-Forwarded-For from its end for as long as the senders are trusted. Anyone can have written the rest.
-// A sender with a PROXY header passes the visitor's bytes on as they are, so only the address in that header can be trusted.
-func originOf(r *http.Request, sender netip.Addr, header proxyHeader, trusted routing.Ranges) origin {
+// With ProxyProtocol, the sender passes the visitor's bytes on as they are, with or without a PROXY header. So only a proxy that such
+// a header names can be trusted.
+func (s Site) originOf(r *http.Request, sender netip.Addr, header proxyHeader) origin {
+	trusted := s.TrustedProxies
 	o := origin{client: cmp.Or(header.visitor, sender), scheme: "http"}
 	if r.TLS != nil {
 		o.scheme = "https"
 	}
-	unnamed := header.present && !header.visitor.IsValid()
+	unnamed := s.ProxyProtocol && !header.visitor.IsValid()
 	if unnamed || !trusted.Contains(o.client) {
 		return o
 	}

@@ -79,7 +79,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	from := originOf(r, sender, header, s.TrustedProxies)
+	from := s.originOf(r, sender, header)
 	from.caller = caller
 	out := newLogged(w, r, host, from)
 	defer func() { h.accesses.Add(s.Key, 0, out.end()) }()

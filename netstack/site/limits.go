@@ -37,6 +37,7 @@ func limit(places *lobby.Lobby, h http.Handler) http.Handler {
 			cancel()
 			go out.abort()
 		})
+		place.SetVisitor(proxyHeaderOf(connOf(ctx)).visitor)
 		out.place = place
 		defer out.end()
 

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/pires/go-proxyproto"
+
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // A TCP balancer names the visitor in a header of the PROXY protocol. That comes before anything names a site, and all sites share the
@@ -23,8 +25,8 @@ const proxyHeaderBuffer = 256
 
 // proxiedListener looks for a header on the connections of senders from which any site accepts one.
 type proxiedListener struct {
-	net.Listener
-	table *atomic.Pointer[table]
+	net.Listener // of a lobby
+	table        *atomic.Pointer[table]
 }
 
 // Accept implements net.Listener. It reads nothing, so a slow sender delays no other.
@@ -38,13 +40,14 @@ func (l proxiedListener) Accept() (net.Conn, error) {
 	if len(balancers) == 0 || !balancers.Contains(senderOf(c.RemoteAddr().String())) {
 		return c, nil
 	}
-	return &proxiedConn{Conn: c}, nil
+	return &proxiedConn{Conn: c, place: lobby.GuestOf(c)}, nil
 }
 
 // proxiedConn is a connection that may begin with a header. The first Read takes that, under the server's timeout for a request's
 // header or a handshake. The fields don't change afterwards.
 type proxiedConn struct {
 	net.Conn
+	place  *lobby.Guest
 	in     *bufio.Reader // nil before the first Read
 	failed error         // of reading the header
 	header proxyHeader
@@ -65,6 +68,7 @@ func (c *proxiedConn) Read(p []byte) (int, error) {
 	if c.in == nil {
 		c.in = bufio.NewReaderSize(c.Conn, proxyHeaderBuffer)
 		c.header, c.failed = readProxyHeader(c.in)
+		c.place.SetVisitor(c.header.visitor)
 	}
 	if c.failed != nil {
 		return 0, c.failed

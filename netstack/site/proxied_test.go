@@ -10,9 +10,12 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"starling.dev/starling/internal/base/lobby"
 	"starling.dev/starling/internal/spec/routing"
 )
 
@@ -89,7 +92,8 @@ func TestEachSiteDecidesWhoseProxyHeaderCounts(t *testing.T) {
 		{"a CDN before the balancer", balancer, "PROXY TCP4 192.0.2.5 192.0.2.1 1 80\r\n", "shop", "198.51.100.9, 192.0.2.5"},
 		{"LOCAL", balancer, localV2, "shop", balancer},
 		{"UNKNOWN", balancer, "PROXY UNKNOWN\r\n", "shop", balancer},
-		{"no header", balancer, "", "shop", "198.51.100.9, " + balancer},
+		{"no header", balancer, "", "shop", balancer},
+		{"no header, at a site behind an HTTP proxy", balancer, "", "http", "198.51.100.9, " + balancer},
 		{"a broken header", balancer, "PROXY TCP4 visitor\r\n", "shop", "closed"},
 		{"a second header", balancer, visitorV2 + strangerV1, "shop", "400"},
 		{"a direct visitor", bystander, "", "shop", bystander},
@@ -141,4 +145,61 @@ func TestAProxyHeaderPrecedesTLS(t *testing.T) {
 			t.Errorf("%s sends %q to %s: got %q, want %q", tt.sender, strings.TrimSpace(tt.header), tt.host, got, tt.want)
 		}
 	}
+}
+
+func TestAFloodThroughABalancerEvictsNoOtherVisitor(t *testing.T) {
+	for name, shrink := range map[string]func(*Server){
+		"connections": func(s *Server) { s.conns = lobby.New(8) },
+		"requests":    func(s *Server) { s.requests = lobby.New(8) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, nil)
+			shrink(w.server)
+			arrived, release := make(chan struct{}), make(chan struct{})
+			defer close(release)
+			w.pod("web", func(w http.ResponseWriter, r *http.Request) {
+				arrived <- struct{}{}
+				<-release
+				tellsVisitor(w, r)
+			})
+			w.serve(behindBalancer("shop", to("/", "web")))
+
+			c, answer := dialFrom(t, balancer, w.http, visitorV1), make(chan string, 1)
+			go func() { answer <- exchange(c, "shop") }()
+			<-arrived
+			const flood = 20
+			for range flood {
+				dialFrom(t, balancer, w.http, strangerV1+"GET / HTTP/1.1\r\nHost: shop\r\n\r\n")
+				<-arrived
+			}
+
+			for range flood + 1 {
+				release <- struct{}{}
+			}
+			if got := <-answer; got != "203.0.113.7" {
+				t.Errorf("the quiet visitor got %q, want its answer", got)
+			}
+		})
+	}
+}
+
+func TestStalledUploadsThroughABalancerEvictNoOtherVisitor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		backlogs := lobby.New(3)
+		stall := func(visitor string, closed *atomic.Int64) {
+			conn, _ := net.Pipe()
+			header := proxyHeader{present: true, visitor: netip.MustParseAddr(visitor)}
+			watchStall(withBacklog(backlogs)(t.Context(), &proxiedConn{Conn: closeCounter{conn, closed}, header: header}))
+			<-time.After(2 * stallTime)
+		}
+
+		var quiet, flood atomic.Int64
+		stall("203.0.113.7", &quiet)
+		for range 10 {
+			stall("203.0.113.8", &flood)
+		}
+		if quiet.Load() != 0 || flood.Load() != 8 {
+			t.Errorf("%d connections of the quiet visitor and %d of the flood were closed, want 0 and 8", quiet.Load(), flood.Load())
+		}
+	})
 }

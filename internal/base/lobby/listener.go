@@ -35,6 +35,9 @@ type conn struct {
 	guest *Guest
 }
 
+// GuestOf returns the place of a connection, which must come straight from a listener of [Lobby.Listen].
+func GuestOf(c net.Conn) *Guest { return c.(*conn).guest }
+
 // NetConn returns the wrapped connection.
 func (c *conn) NetConn() net.Conn { return c.Conn }
 

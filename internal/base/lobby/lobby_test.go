@@ -48,3 +48,26 @@ func TestSinglesDoNotShareTheirPlaces(t *testing.T) {
 		l.Enter(netip.MustParseAddr("fd00::2"), func() {})
 	}
 }
+
+func TestInventedVisitorsGainNothingAgainstOtherSources(t *testing.T) {
+	l := New(10)
+	for range 4 {
+		l.Enter(netip.MustParseAddr("192.0.2.1"), func() { t.Error("a guest of the smaller source was evicted") })
+	}
+	for i := range 100 {
+		l.Enter(netip.MustParseAddr("192.0.2.2"), func() {}).SetVisitor(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}))
+	}
+	if l.Len() != 10 {
+		t.Errorf("%d guests, want 10", l.Len())
+	}
+}
+
+func TestAnEvictedGuestGetsNoPlaceByNamingItsVisitor(t *testing.T) {
+	l, from := New(1), netip.MustParseAddr("192.0.2.1")
+	evicted := l.Enter(from, func() {})
+	l.Enter(from, func() {})
+	evicted.SetVisitor(netip.MustParseAddr("10.0.0.1"))
+	if l.Len() != 1 {
+		t.Errorf("%d guests, want 1", l.Len())
+	}
+}
