@@ -151,6 +151,9 @@ func (g *guard) run(ctx context.Context) {
 		if g.freezes.IsFrozen() && (tenure != g.freezes.Tenure || now-g.freezes.Began > host.LongestFreeze) {
 			g.kill()
 		}
+		if now-until > host.LongestFreeze { // also after a suspend, in which the voters may have forgotten another holder
+			tenure = 0
+		}
 		if until <= now {
 			g.stop(ctx, tenure)
 			wake.After(ctx, lookAgain)

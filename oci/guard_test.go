@@ -3,6 +3,7 @@
 package oci
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -154,5 +155,38 @@ func TestOnlyGuardsOfEarlierReleasesAreUnfreezing(t *testing.T) {
 	}
 	if err := l.Drop(current); err != nil {
 		t.Error(err)
+	}
+}
+
+// unguarded returns a running pod with a deadline, whose guard was killed.
+func unguarded(t *testing.T, id string, until time.Duration) frozenPod {
+	t.Helper()
+	p := frozenPod{Leases: newTestLeases(t), t: t, id: id}
+	p.cgroup = podCgroup(p.cfg.Namespace, id)
+	p.ended = victim(t, p.cgroup)
+	err := errors.Join(writeDeadline(p.file(id), host.Lease{Until: until, Tenure: firstTenure}), os.WriteFile(p.file(id)+".lock", nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := p.Drop(id); err != nil {
+			t.Error(err)
+		}
+	})
+	return p
+}
+
+func TestAGuardIsReplacedWithoutTheLease(t *testing.T) {
+	p := unguarded(t, "replaced", BootTime())
+	p.Tell(host.Lease{ID: p.id, Why: "1 of 3 voters answer"})
+	p.await("the freeze", func() bool { return p.Freezes(p.id).IsFrozen() })
+}
+
+func TestALateGuardKillsAtOnce(t *testing.T) {
+	p := unguarded(t, "late", BootTime()-2*host.LongestFreeze)
+	p.Tell(host.Lease{ID: p.id, Why: "1 of 3 voters answer"})
+	p.await("the kill", p.hasEnded)
+	if got := p.Freezes(p.id); got.Count != 0 {
+		t.Errorf("the pod was frozen first: %+v", got)
 	}
 }

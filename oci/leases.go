@@ -67,19 +67,25 @@ func (l *Leases) Tell(lease host.Lease) {
 	if l.known[lease.ID] = lease; lease == (host.Lease{ID: lease.ID}) { // it was released
 		delete(l.known, lease.ID)
 	}
-	if _, err := os.Stat(l.file(lease.ID)); lease.Held && err == nil {
-		if err := writeDeadline(l.file(lease.ID), lease); err != nil {
-			l.cfg.Logger.Error("a leased pod will be stopped: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
-		}
-		if guardIsGone(l.file(lease.ID)) {
-			go l.replaceGuard(lease.ID)
-		}
+	if _, err := os.Stat(l.file(lease.ID)); err == nil {
+		l.tellGuard(lease)
 	}
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
 
-// replaceGuard starts a guard for a pod that has lost its own. If that fails, the next renewal tries again.
+func (l *Leases) tellGuard(lease host.Lease) {
+	if lease.Held {
+		if err := writeDeadline(l.file(lease.ID), lease); err != nil {
+			l.cfg.Logger.Error("a leased pod will be stopped: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
+		}
+	}
+	if guardIsGone(l.file(lease.ID)) { // without the lease, the pod needs it most
+		go l.replaceGuard(lease.ID)
+	}
+}
+
+// replaceGuard starts a guard for a pod that has lost its own. If that fails, the next Tell tries again.
 func (l *Leases) replaceGuard(podID string) {
 	ctx, cancel := context.WithTimeout(context.Background(), holdPatience)
 	defer cancel()
