@@ -104,6 +104,21 @@ func TestWhatFailsHereContinuesThere(t *testing.T) {
 	}
 }
 
+// TestAStrayKeepsItsNetworkWhileItStarts shows a machine that learns of an object's move while it starts the container again.
+func TestAStrayKeepsItsNetworkWhileItStarts(t *testing.T) {
+	g, env := carried(t, func(step string) bool { return step == "container" || step == "network" })
+	env.Self, env.Machine = "a", "b"
+	env.Running = func(step string) (Running, bool) { return Running{Since: env.Now}, step == "container" }
+	there := Result{Attempt: 1, Phase: PhaseDone, Executor: "b"}
+	o := &Object{Results: map[string]Result{"container": there, "network": there}}
+
+	for _, run := range g.Evaluate(o, "running", env).Run {
+		if run.Undo {
+			t.Errorf("a undoes its %s before the start of its container has ended", run.Step.Name)
+		}
+	}
+}
+
 // TestFailedStepOfAnotherMachine shows that a step that failed on another machine stays failed
 // until that machine has retried it, even if its clock is behind.
 func TestFailedStepOfAnotherMachine(t *testing.T) {

@@ -14,7 +14,7 @@ func (v *evaluator) backward(n *node) {
 	switch run, busy := v.env.Running(n.name); {
 	case busy && letsGo && s.Machine == v.env.Self:
 		v.down.add(n.at)
-	case busy && run.Stray:
+	case busy && (run.Stray || v.isStray(n, s)): // an attempt that still runs needs the steps below
 		v.markStray(n, s)
 	case busy:
 	case n.step.Manage != nil || v.keepsChildren(n):
@@ -137,7 +137,7 @@ func (v *evaluator) user(n *node, holder string) *node {
 // stray undoes what this machine made for an object that has moved on without it. No result
 // mentions it, so nothing is written.
 func (v *evaluator) stray(n *node, s *StepState) {
-	if n.step.Undo == nil || !v.env.Effects(n.name) || v.belongs(n, &s.Result) {
+	if !v.isStray(n, s) {
 		return
 	}
 	if n.above&v.kept != 0 || v.carries(n) {
@@ -149,6 +149,10 @@ func (v *evaluator) stray(n *node, s *StepState) {
 	} else if s.State == StateUndoing && s.For == "" {
 		s.For = u.name
 	}
+}
+
+func (v *evaluator) isStray(n *node, s *StepState) bool {
+	return n.step.Undo != nil && v.env.Effects(n.name) && !v.belongs(n, &s.Result)
 }
 
 // carries reports whether a step that requires n was made here and is kept. That step must be
