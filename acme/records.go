@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/lifecycle"
 )
 
 // Zones keeps the A and AAAA records of sites, with the providers and credentials of the DNS challenge. All fields are required.
@@ -39,21 +41,27 @@ func (z Zones) KeepRecords(ctx context.Context, want stephost.Records) (kept ste
 	for _, name := range want.Hosts {
 		state, longest, err := records.Keep(ctx, provider, name, goal, z.Majority)
 		kept.At, kept.LongestTTL = time.Now(), max(kept.LongestTTL, longest)
+		if state.IsRead() {
+			kept.Hosts[name] = hostRecords(state, goal)
+		}
+
+		if limit, ok := errors.AsType[*records.RateLimited](err); ok {
+			return kept, &lifecycle.Backoff{Err: err, After: limit.Wait}
+		}
 		if api.CodeOf(err) == api.NoMajority {
 			return kept, err
 		}
-		if err != nil {
-			failure = cmp.Or(failure, err)
-			continue
-		}
-
-		found := stephost.HostRecords{Foreign: state.Foreign(goal), Alias: state.Alias}
-		for _, r := range state.Records {
-			found.Addresses = append(found.Addresses, r.Address)
-		}
-		kept.Hosts[name] = found
+		failure = cmp.Or(failure, err)
 	}
 	return kept, failure
+}
+
+func hostRecords(s records.State, g records.Goal) stephost.HostRecords {
+	found := stephost.HostRecords{Foreign: s.Foreign(g), Alias: s.Alias}
+	for _, r := range s.Records {
+		found.Addresses = append(found.Addresses, r.Address)
+	}
+	return found
 }
 
 func (z Zones) provider(ctx context.Context, want stephost.Records) (records.Provider, error) {

@@ -8,7 +8,8 @@ import (
 // claim is a TXT record that says that the cluster owns the record with an address.
 type claim struct {
 	address netip.Addr
-	id      string // at Cloudflare
+	id      string // at Cloudflare, as is ttl
+	ttl     int
 }
 
 // claimsName returns the name of a host's claims, such as shop._starling.example.com. A name below the host would hide a wildcard

@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"starling.dev/starling/internal/base/retryafter"
 )
 
 // Cloudflare is a [Provider] for the zones of an account at Cloudflare. It calls the API itself, since libdns has neither its
@@ -25,6 +28,8 @@ type Cloudflare struct {
 	owner      Owner
 	// zones caches the ID of the zone with a name, or "" if there is none.
 	zones map[string]string
+	// limited is set once a call has exceeded the rate limit. All later calls fail with it.
+	limited error
 }
 
 // NewCloudflare returns a provider for an API token, which must not be empty.
@@ -55,6 +60,8 @@ const (
 	automaticTime = 5 * time.Minute
 	// maxAnswer bounds an answer of the API, in bytes.
 	maxAnswer = 1 << 20
+	// blockTime is how long Cloudflare refuses calls after too many, unless it names another time.
+	blockTime = 5 * time.Minute
 )
 
 func (p *Cloudflare) read(ctx context.Context, host string) (s State, err error) {
@@ -87,7 +94,7 @@ func (p *Cloudflare) note(s *State, r cloudflareRecord, atHost bool) {
 		s.Records = append(s.Records, Record{Address: a, TTL: r.cacheTime(), id: r.ID, proxied: r.Proxied})
 	case !atHost && r.Type == "TXT":
 		if a, isOwn := p.owner.parse(strings.Trim(r.Content, `"`)); isOwn {
-			s.claims = append(s.claims, claim{address: a, id: r.ID})
+			s.claims = append(s.claims, claim{address: a, id: r.ID, ttl: r.TTL})
 		}
 	}
 }
@@ -133,7 +140,7 @@ func (p *Cloudflare) write(ctx context.Context, s State, c change) error {
 		case slices.Contains(c.release, owned.address):
 			b.Deletes = append(b.Deletes, cloudflareRecord{ID: owned.id})
 		case len(c.remove) > 0: // it changes nothing, but fails if another writer has removed the claim with its record
-			b.Patches = append(b.Patches, cloudflareRecord{ID: owned.id, TTL: seconds})
+			b.Patches = append(b.Patches, cloudflareRecord{ID: owned.id, TTL: owned.ttl})
 		}
 	}
 
@@ -161,6 +168,10 @@ func (p *Cloudflare) write(ctx context.Context, s State, c change) error {
 
 // call posts a body, or without one gets a path, and decodes the result.
 func (p *Cloudflare) call(ctx context.Context, path string, body []byte, result any) error {
+	if p.limited != nil {
+		return p.limited
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 
@@ -180,6 +191,12 @@ func (p *Cloudflare) call(ctx context.Context, path string, body []byte, result 
 		return p.failure(err.Error())
 	}
 	defer response.Body.Close()
+
+	if response.StatusCode == http.StatusTooManyRequests {
+		wait := cmp.Or(retryafter.Of(response.Header, time.Now()), blockTime)
+		p.limited = &RateLimited{error: p.failure(response.Status), Wait: wait}
+		return p.limited
+	}
 
 	var answer struct {
 		Success bool

@@ -2,6 +2,7 @@ package records
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +16,9 @@ import (
 type cloudflareAPI struct {
 	records []cloudflareRecord
 	lastID  int
+	// retryAfter, if set, makes the next write exceed the rate limit. limited counts the calls from then on.
+	retryAfter *string
+	limited    int
 }
 
 func (c *cloudflareAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -22,6 +26,11 @@ func (c *cloudflareAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch login := r.Header.Get("Authorization"); {
 	case login != "Bearer right":
 		http.Error(w, fmt.Sprintf(`{"errors": [{"message": "%s is invalid"}]}`, login), http.StatusForbidden)
+		return
+	case c.limited > 0 || (c.retryAfter != nil && r.Method == http.MethodPost):
+		c.limited++
+		w.Header().Set("Retry-After", *c.retryAfter)
+		w.WriteHeader(http.StatusTooManyRequests)
 		return
 	case r.URL.Path == "/zones" && r.FormValue("name") == "example.com":
 		result = []cloudflareRecord{{ID: "z"}}
@@ -38,6 +47,11 @@ func (c *cloudflareAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *cloudflareAPI) apply(b batch) bool {
+	isTooShort := func(r cloudflareRecord) bool { return r.TTL != automaticTTL && r.TTL < 60 } // for most plans
+	if slices.ContainsFunc(slices.Concat(b.Patches, b.Posts), isTooShort) {
+		return false
+	}
+
 	next := slices.Clone(c.records)
 	for i, r := range slices.Concat(b.Deletes, b.Patches) {
 		at := slices.IndexFunc(next, func(old cloudflareRecord) bool { return old.ID == r.ID })
@@ -109,5 +123,32 @@ func TestCloudflaresErrorsHideTheToken(t *testing.T) {
 	_, err := new(cloudflareAPI).provider(t, "hunter2").read(t.Context(), "example.com")
 	if text := fmt.Sprint(err); strings.Contains(text, "hunter2") || !strings.Contains(text, "403 Forbidden: Bearer (token) is invalid") {
 		t.Error(text)
+	}
+}
+
+func TestADeadMachineLeavesAlthoughTheAdditionIsRefused(t *testing.T) {
+	api := new(cloudflareAPI)
+	p := api.provider(t, "right")
+	keep(t, p, "example.com", Goal{Addresses: addrs("192.0.2.1 192.0.2.2"), TTL: time.Minute})
+
+	s, _, err := Keep(t.Context(), p, "example.com", Goal{Addresses: addrs("192.0.2.2 192.0.2.3"), TTL: 30 * time.Second}, permitAll)
+	if err == nil || addressesOf(s) != "192.0.2.2" {
+		t.Errorf("got %s (%v), want 192.0.2.2 and the refusal", addressesOf(s), err)
+	}
+}
+
+func TestCloudflaresRateLimitEndsTheCalls(t *testing.T) {
+	for header, want := range map[string]time.Duration{"90": 90 * time.Second, "": 5 * time.Minute} {
+		api := new(cloudflareAPI)
+		p := api.provider(t, "right")
+		keep(t, p, "example.com", Goal{Addresses: addrs("192.0.2.1 192.0.2.2"), TTL: time.Minute})
+
+		api.retryAfter = &header
+		_, _, err := Keep(t.Context(), p, "example.com", Goal{Addresses: addrs("192.0.2.2 192.0.2.3"), TTL: time.Minute}, permitAll)
+		_, _, next := Keep(t.Context(), p, "www.example.com", Goal{TTL: time.Minute}, permitAll)
+		limit, ok := errors.AsType[*RateLimited](err)
+		if !ok || limit.Wait != want || next == nil || api.limited != 1 {
+			t.Errorf("Retry-After %q: %#v, then %v, after %d refusals; want one, and a wait of %v", header, err, next, api.limited, want)
+		}
 	}
 }

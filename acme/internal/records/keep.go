@@ -19,32 +19,38 @@ type Provider interface {
 	write(context.Context, State, change) error
 }
 
+// RateLimited is the error of a provider that has got too many calls, and demands a pause.
+type RateLimited struct {
+	error
+	Wait time.Duration
+}
+
 // Keep brings the records of a host as close to a goal as is safe. It removes records only after it has seen those that replace them.
 // permit is asked before each write.
 //
-// It returns the last state that it has read, and the longest TTL in any, both also with an error.
+// It returns the last state that it has read, and the longest TTL of the goal and of the records that it has tried to retime or remove,
+// both also with an error. A refused addition does not stop the removals.
 func Keep(ctx context.Context, p Provider, host string, g Goal, permit func(context.Context) error) (State, time.Duration, error) {
 	s, err := p.read(ctx, host)
 	if err != nil {
-		return s, 0, fmt.Errorf("read the records of %s: %w", host, err)
+		return State{}, 0, fmt.Errorf("read the records of %s: %w", host, err)
 	}
 
+	var refusal error
 	longest := g.TTL
-	for _, r := range s.Records {
-		longest = max(longest, r.TTL)
-	}
-
 	for _, plan := range []func(State, Goal) change{grow, shrink} {
 		c := plan(s, g)
 		if c.isEmpty() {
 			continue
 		}
-
 		if err := permit(ctx); err != nil {
 			return s, longest, err
 		}
+
+		longest = max(longest, c.longestTTL(s))
 		if err := p.write(ctx, s, c); err != nil {
-			return s, longest, fmt.Errorf("change the records of %s: %w", host, err)
+			refusal = fmt.Errorf("change the records of %s: %w", host, err)
+			continue
 		}
 		next, err := p.read(ctx, host)
 		if err != nil {
@@ -52,7 +58,7 @@ func Keep(ctx context.Context, p Provider, host string, g Goal, permit func(cont
 		}
 		s = next
 	}
-	return s, longest, nil
+	return s, longest, refusal
 }
 
 // zonesOf returns the names of the zones that may contain a host, the nearest first.

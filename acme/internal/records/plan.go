@@ -47,6 +47,19 @@ func (c change) isEmpty() bool {
 	return len(c.add)+len(c.remove)+len(c.claim)+len(c.release)+len(c.retime) == 0
 }
 
+// longestTTL returns that of the records of a state that the change retimes or removes.
+func (c change) longestTTL(s State) (longest time.Duration) {
+	for _, r := range s.Records {
+		if slices.Contains(c.retime, r.Address) || slices.Contains(c.remove, r.Address) {
+			longest = max(longest, r.TTL)
+		}
+	}
+	return longest
+}
+
+// IsRead reports whether a provider has returned the state.
+func (s State) IsRead() bool { return s.host != "" }
+
 func (s State) has(a netip.Addr) bool {
 	return slices.ContainsFunc(s.Records, func(r Record) bool { return r.Address == a })
 }

@@ -141,3 +141,17 @@ func TestEachWriteNeedsAPermit(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheTTLsOfChangedRecordsCount(t *testing.T) {
+	m := newModel(addrs("192.0.2.1 192.0.2.2"), addrs("192.0.2.9"))
+	m.Records[0].TTL, m.Records[2].TTL = time.Hour, 24*time.Hour
+	for _, step := range []struct {
+		goal string
+		want time.Duration
+	}{{"192.0.2.1 192.0.2.2", time.Minute}, {"192.0.2.2", time.Hour}, {"192.0.2.2", time.Minute}} {
+		_, got, err := Keep(t.Context(), m, "h", Goal{Addresses: addrs(step.goal), TTL: time.Minute}, permitAll)
+		if err != nil || got != step.want {
+			t.Errorf("for %s: %v (%v), want %v", step.goal, got, err, step.want)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 type RecordKeeper interface {
 	// KeepRecords makes hosts lead to addresses, as far as is safe. A host that fails does not hold up the others, so the result
 	// also counts with an error. That has the code [api.ValueMissing] or [api.NoMajority] if it concerns all hosts.
+	// It wraps a lifecycle.Backoff if the provider demands a pause.
 	KeepRecords(context.Context, Records) (KeptRecords, error)
 }
 
@@ -31,11 +32,11 @@ type Records struct {
 
 // KeptRecords is the state of a site's records at their provider.
 type KeptRecords struct {
-	// Hosts lacks those that have failed.
+	// Hosts lacks those that could not be read.
 	Hosts map[string]HostRecords
 	// At is a time after the last change.
 	At time.Time
-	// LongestTTL is that of all records before and after the changes.
+	// LongestTTL is the wanted TTL, or a longer one of a record that was retimed or removed.
 	LongestTTL time.Duration
 }
 
