@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"net/netip"
 	"path/filepath"
 	"sync/atomic"
 
@@ -22,7 +21,6 @@ import (
 	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/daemon/internal/syncports"
 	"starling.dev/starling/daemon/internal/tunnels"
-	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/shares"
@@ -187,7 +185,7 @@ func (d *Daemon) connect(context.Context) error {
 		Device: d.tunnels, Cluster: d.facts.Cluster, Links: d.mesh.Paths(), Trust: d.verifier.Snapshot,
 		Members: d.mesh.Membership.Members, Ping: d.mesh.Transport.Ping,
 	}
-	d.facts.Public = func() []netip.Addr { return gossip.OutsideAddrs(d.mesh.Membership) }
+	d.facts.Entrance = d.entrance
 	d.inventory = inventory.Watcher{
 		Advertise: d.cfg.Advertise, Self: d.home.SelfKey, Facts: d.facts, Core: d.core, Network: d.network,
 		Membership: d.mesh.Membership, Log: d.cfg.Logger,

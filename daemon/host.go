@@ -17,7 +17,6 @@ import (
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/oci"
-	"starling.dev/starling/peer"
 )
 
 // buildHost completes the host that the core was built with. It comes last, since steps use most parts.
@@ -35,7 +34,7 @@ func (d *Daemon) buildHost(context.Context) error {
 			Secrets:    values,
 			MachineKey: d.home.Key, Servers: d.follower.SiteAddresses, Now: time.Now, Unstored: new(sync.Map), Windows: new(sync.Map),
 		},
-		RecordKeeper: acme.Zones{Secrets: values, Cluster: cluster[:], Majority: d.confirmMajority},
+		RecordKeeper: acme.Zones{Secrets: values, Cluster: cluster[:], Majority: shareRounds(d.confirmMajority)},
 		network: podnet.New(podnet.Config{
 			Kernel: d.network, NAT64: &d.nat64, Tunnels: d.tunnels, Follower: d.follower, Core: d.core,
 			Cluster: d.facts.Cluster, Cloud: d.facts.Delegated, Log: d.cfg.Logger,
@@ -50,12 +49,6 @@ func (d *Daemon) buildHost(context.Context) error {
 		facts: d.facts, leases: d.leases, programs: d.programs, sleeper: d.sleeper, pods: &d.pods,
 	}
 	return nil
-}
-
-// confirmMajority fails unless a majority of the voters answers. The swap changes nothing.
-func (d *Daemon) confirmMajority(ctx context.Context) error {
-	_, err := peer.Swap{Register: "majority"}.Do(ctx, d.core)
-	return err
 }
 
 // machineHost gives steps access to this machine.

@@ -38,3 +38,29 @@ func TestAddressStaysWhileTheNetworkRestarts(t *testing.T) {
 		}
 	}
 }
+
+func TestVisitorsGetNoPrivacyAddress(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("network namespaces need root")
+	}
+	runtime.LockOSThread() // and never unlock, so that the thread ends with the test
+	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+		t.Fatal(err)
+	}
+	const setup = `ip link add eth0 type veth peer name x
+		echo 2 > /proc/sys/net/ipv6/conf/eth0/use_tempaddr; echo 0 > /proc/sys/net/ipv6/conf/eth0/accept_dad
+		ip link set x up; ip link set eth0 up; ip address add 2001:db8:1::7/64 dev eth0 mngtmpaddr nodad; ip -6 route add default dev eth0
+		until ip -6 address show dev eth0 temporary -tentative | grep -q inet6; do :; done`
+	if out, err := exec.CommandContext(t.Context(), "timeout", "60", "sh", "-ec", setup).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+
+	stable := netip.MustParseAddr("2001:db8:1::7")
+	a := newAdvertised(netip.Addr{}, netip.Addr{}, hostAddresses{})
+	if _, err := a.choose(addrs([]string{"2001:db8:2::9"})); err != nil || a.current() == stable {
+		t.Fatalf("it advertises %v (%v), want a privacy address", a.current(), err)
+	}
+	if got := a.outside(); len(got) != 1 || got[0] != stable {
+		t.Errorf("got %v, want %v", got, stable)
+	}
+}

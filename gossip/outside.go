@@ -2,19 +2,33 @@ package gossip
 
 import "net/netip"
 
-// OutsideAddrs returns the addresses at which the internet may reach a machine, at most one public one of each IP family. It
-// prefers the advertised address, then the source of the default route, and then the address that others see through a NAT.
-func OutsideAddrs(m *Membership) []netip.Addr {
-	m.mu.Lock()
-	seen := m.outside.Addr
-	m.mu.Unlock()
+// OutsideAddrs returns the machine's own public addresses, at most one of each IP family. It prefers the configured address, then
+// a stable IPv6 source of the default route, then the advertised address, and then the IPv4 source of the default route.
+func OutsideAddrs(m *Membership) []netip.Addr { return m.addr.outside() }
+
+func (a *advertised) outside() []netip.Addr {
+	source4, _ := a.host.Towards(anywhere4) // invalid without a route
 
 	var p PublicAddrs
-	p.add(m.addr.current())
-	for _, target := range []netip.Addr{anywhere4, anywhere6} {
-		source, _ := m.addr.host.Towards(target) // invalid without a route
-		p.add(source)
+	for _, candidate := range []netip.Addr{a.fixed, stableSource6(), a.current(), source4} {
+		p.add(candidate)
 	}
-	p.add(seen)
 	return p.list()
+}
+
+// SeenByManagers returns the public address at which managers see this machine through a NAT, or an invalid one if there is none.
+// It returns nil until a manager has told. Unlike a [Sighting], it never rests on members, who could send visitors anywhere.
+func SeenByManagers(t *Transport) *netip.Addr { return t.paths.seen.byManagers() }
+
+func (s *sightings) byManagers() *netip.Addr {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	switch {
+	case s.attested == nil:
+		return nil
+	case isPublic(*s.attested):
+		return new(*s.attested)
+	}
+	return new(netip.Addr)
 }

@@ -26,9 +26,10 @@ type claim struct {
 type sightings struct {
 	t *Transport
 
-	mu     sync.Mutex
-	claims map[*conn]claim // at most one for each open connection
-	chosen Sighting        // stays when the claims end, since connections come and go
+	mu       sync.Mutex
+	claims   map[*conn]claim // at most one for each open connection
+	chosen   Sighting        // stays when the claims end, since connections come and go
+	attested *netip.Addr     // the last chosen address that a manager supported, or nil
 }
 
 // hear records a frameSeen.
@@ -100,6 +101,9 @@ func (s *sightings) chooseLocked() {
 		}
 	}
 	best.Dialable = best.Dialable || votes[best.Addr].dialers > 0
+	if votes[best.Addr].managers > 0 {
+		s.attested = &best.Addr
+	}
 
 	if best != s.chosen {
 		s.chosen = best

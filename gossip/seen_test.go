@@ -36,6 +36,23 @@ func TestMachineLearnsWhereOthersSeeIt(t *testing.T) {
 	}
 }
 
+func TestOnlyManagersChooseTheAddressForVisitors(t *testing.T) {
+	public, lie := netip.MustParseAddr("203.0.113.5"), netip.MustParseAddr("198.51.100.1")
+	s := sightings{t: &Transport{}, claims: map[*conn]claim{{}: {Sighting: Sighting{Addr: lie, Dialable: true}}}}
+	s.chooseLocked()
+	if got := s.byManagers(); got != nil {
+		t.Errorf("with only a member: %v", got)
+	}
+
+	manager := &conn{}
+	s.claims[manager] = claim{Sighting{Addr: public}, true}
+	s.chooseLocked()
+	s.forget(manager)
+	if got := s.byManagers(); got == nil || *got != public {
+		t.Errorf("after the manager has gone: %v, want %v", got, public)
+	}
+}
+
 func TestMemberIsBelievedOnlyAcrossNAT(t *testing.T) {
 	ip := netip.MustParseAddr
 	private, neighbour, public, far := ip("192.168.1.2"), ip("192.168.1.3"), ip("203.0.113.5"), ip("198.51.100.1")

@@ -327,10 +327,15 @@ type MachineFacts struct {
 	Listening map[uint16]string
 	// PoolAddresses are the addresses of pools that the machine answers for, sorted.
 	PoolAddresses []netip.Addr
-	// PublicAddresses are those at which the internet may reach the machine, at most one of each IP family.
+	// PublicAddresses are the machine's own public addresses, at most one of each IP family.
 	PublicAddresses []netip.Addr
-	Upgrade         Upgrade
-	Shutdown        Shutdown
+	// SeenAddress is the public address at which managers see the machine through a NAT, or invalid if there is none.
+	// It is nil if no manager has told since the peer started.
+	SeenAddress *netip.Addr
+	// LacksSitePorts says whether port 80 or 443 fails to lead to the sites. It is nil while that is unknown.
+	LacksSitePorts *bool
+	Upgrade        Upgrade
+	Shutdown       Shutdown
 }
 
 // Do converts a step's action that takes a [Host] into one for the engine, which does not know the

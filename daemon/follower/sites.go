@@ -153,6 +153,23 @@ func (f *Follower) sitesState() string {
 	return b.String()
 }
 
+// LacksSitePorts reports whether port 80 or 443 fails to lead to the sites. It returns nil while the machine serves none.
+func (f *Follower) LacksSitePorts() *bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if len(f.served) == 0 || !f.settled() {
+		return nil
+	}
+	return new(lacksSitePorts(f.sites.Report(), f.host.entrances.Ports))
+}
+
+// lacksSitePorts reports whether the sites could not open a port, or the kernel leads it to a pod.
+func lacksSitePorts(r site.Report, toPods []netstack.HostPort) bool {
+	isOfSites := func(p netstack.HostPort) bool { return p.Host == httpPort || p.Host == httpsPort }
+	return r.Failed != "" || r.NoHTTPS != "" || slices.ContainsFunc(toPods, isOfSites)
+}
+
 // Health returns the fault of the machine's services, or "" if they work, and the report of its sites.
 func (f *Follower) Health() (services string, sites site.Report) {
 	f.mu.Lock()

@@ -3,6 +3,7 @@ package machine
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -40,12 +41,18 @@ func Kind() lifecycle.Kind {
 
 // derive adds the routes only while a peer of an earlier release expects them among the reads of the step routes. Each join and each
 // move of a pod then makes every machine write a result. Otherwise the engine passes them to the step as it runs it.
-// Sites keep DNS records only without such a peer.
 func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
+	listing := deriveListing(o, c)
 	if features.Behind(c, features.Scale) == "" {
-		return deriveListing(o, c)
+		return listing
 	}
-	return c.Routes(o.Key.Name)
+
+	routes := c.Routes(o.Key.Name)
+	if listing == nil {
+		return routes // without a copy
+	}
+	maps.Copy(listing, routes)
+	return listing
 }
 
 // inventory reports the machine's hardware, software and addresses.
@@ -61,6 +68,7 @@ func inventory() lifecycle.Loop {
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
 				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
 				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses, maintenance.FieldFoundPublic,
+				maintenance.FieldSeenAddress, maintenance.FieldLacksSitePorts,
 			},
 			Timeout: 10 * time.Second,
 			Do:      stephost.Do(probe),
@@ -95,7 +103,7 @@ func probe(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 	}
 	maintenance.Announce(out, inv.Shutdown)
 	reportAddresses(out, fieldPoolAddresses, inv.PoolAddresses)
-	reportAddresses(out, maintenance.FieldFoundPublic, inv.PublicAddresses)
+	reportEntrance(out, in.Previous, inv)
 	if inv.Delegated {
 		out["status.delegated"] = api.Bool(true)
 	}

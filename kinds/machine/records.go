@@ -3,9 +3,11 @@ package machine
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/maintenance"
@@ -22,17 +24,19 @@ const (
 	// derivedListing says what a drain waits for, or is "". derivedStuck is true if waiting may not help.
 	derivedListing = "listing.reason"
 	derivedStuck   = "listing.stuck"
-	// longestCache is how long a drain waits for caches before it counts as blocked.
-	longestCache = 24 * time.Hour
+	// longestWait bounds the wait for one site, from when it has withdrawn the machine. The users of any namespace can make sites,
+	// so none may hold up a drain for ever. It equals the longest TTL of a site.
+	longestWait = time.Hour
 )
 
 var recordFields = []api.Field{
 	{Path: maintenance.FieldPublic, Type: api.TypeStrings, Since: features.Failover,
-		Computed: "its own public address of each IP family, or else the one at which other machines see it through a NAT",
+		Computed: "its own public address of each IP family, or else the one at which managers see it through a NAT",
 		Doc: "The addresses that the DNS records of sites get for this machine. They may be private. A machine with the rank member " +
 			"is in the records only with this field."},
 	{Path: FieldIgnoreDNS, Type: api.TypeBool, Computed: "false", Since: features.Failover,
-		Doc: "Whether a drain ends while the DNS records of sites may still lead to the machine. `peer machine drain --ignore-dns` writes it."},
+		Doc: "Whether a drain ends while the DNS records of sites may still lead to the machine. `peer machine drain --ignore-dns` writes it. " +
+			"Otherwise a drain waits for the records that the cluster has made or adopted, for at most 1h."},
 }
 
 func checkPublic(f api.Fields, add api.Report) {
@@ -44,6 +48,30 @@ func checkPublic(f api.Fields, add api.Report) {
 	}
 }
 
+// reportEntrance adds to the inventory how visitors reach the machine. Facts that a restarted peer has yet to learn keep their
+// previous values, or each upgrade would change the records twice.
+func reportEntrance(out, previous lifecycle.Outputs, inv host.MachineFacts) {
+	seen, _ := netip.ParseAddr(previous.String(maintenance.FieldSeenAddress)) // invalid if there was none
+	if inv.SeenAddress != nil {
+		seen = *inv.SeenAddress
+	}
+
+	public := slices.Clone(inv.PublicAddresses)
+	if seen.IsValid() && !slices.ContainsFunc(public, func(own netip.Addr) bool { return own.Is4() == seen.Is4() }) {
+		out[maintenance.FieldSeenAddress] = api.Str(seen.String())
+		public = append(public, seen)
+	}
+	reportAddresses(out, maintenance.FieldFoundPublic, public)
+
+	lacksPorts := previous.Bool(maintenance.FieldLacksSitePorts)
+	if inv.LacksSitePorts != nil {
+		lacksPorts = *inv.LacksSitePorts
+	}
+	if lacksPorts {
+		out[maintenance.FieldLacksSitePorts] = api.Bool(true)
+	}
+}
+
 // unlisted holds up a drain until neither the records of sites nor their cached copies lead to the machine.
 func unlisted() lifecycle.Step {
 	return lifecycle.Step{
@@ -52,7 +80,7 @@ func unlisted() lifecycle.Step {
 		RequiredBy: []string{api.TargetDrained},
 		Where:      lifecycle.OnMachine,
 		Reads:      []string{"listing"},
-		Timeout:    longestCache,
+		Timeout:    2 * longestWait,
 		Decide:     awaitUnlisted,
 	}
 }
@@ -75,9 +103,9 @@ var keepsRecords = lookup.Index{Name: "keeps records", Terms: func(o *lifecycle.
 	return []string{"yes"}
 }}
 
-// deriveListing returns the reads of the step unlisted, or nil if the machine is not drained, or no site keeps records.
+// deriveListing returns the reads of the step unlisted, or nil if the machine is not drained, lacks the step, or no site keeps records.
 func deriveListing(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	if o.Fields.String("lifecycle.target") != api.TargetDrained {
+	if o.Fields.String("lifecycle.target") != api.TargetDrained || maintenance.PredatesRecords(o) {
 		return nil
 	}
 	sites := keepsRecords.Find(c, "Site", "yes")
@@ -92,6 +120,10 @@ func deriveListing(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	var listed api.Key
 	for _, site := range sites {
 		c.Follow(site.Key)
+		if !awaits(c, site, o.Key.Name) {
+			continue
+		}
+
 		switch l := maintenance.ListingOf(site, o.Key.Name); {
 		case l.Stuck:
 			reason = fmt.Sprintf("%s can't take the machine out of its DNS records", site.Key)
@@ -110,4 +142,23 @@ func deriveListing(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 		reason = fmt.Sprintf("the DNS records of %s still lead to the machine", listed)
 	}
 	return api.Fields{derivedListing: api.Str(reason)}
+}
+
+// awaits reports whether the drain of a machine still waits for a site, and schedules the end of that.
+func awaits(c lifecycle.Cluster, site *lifecycle.Object, machine string) bool {
+	if maintenance.OldExecutor(c, site.Key) != "" {
+		return false // its records don't change
+	}
+
+	withdrawn := site.Results[maintenance.StepEntrances].Outputs.Time(maintenance.Since(maintenance.FieldWithdrawn, machine))
+	if withdrawn.IsZero() {
+		return true
+	}
+	end := withdrawn.Add(longestWait)
+	if !c.Now().Before(end) {
+		return false
+	}
+
+	c.WakeAt(end)
+	return true
 }

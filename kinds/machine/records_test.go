@@ -2,11 +2,14 @@ package machine
 
 import (
 	"errors"
+	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
@@ -26,7 +29,7 @@ func TestADrainEndsOneTTLAfterTheRecordsAreGone(t *testing.T) {
 	expect := func(what, want string) {
 		t.Helper()
 		got := "drained"
-		_, err := awaitUnlisted(c, kindtest.Inputs(deriveListing(m, c)))
+		_, err := awaitUnlisted(c, kindtest.Inputs(derive(m, c)))
 		if _, waits := errors.AsType[*lifecycle.Pending](err); waits {
 			got = "waits"
 		} else if err != nil {
@@ -44,6 +47,21 @@ func TestADrainEndsOneTTLAfterTheRecordsAreGone(t *testing.T) {
 	expect("if a person insists", "drained")
 	delete(m.Fields, FieldIgnoreDNS)
 
+	c.Time = kindtest.Start.Add(time.Hour)
+	expect("if they have stayed for an hour", "drained")
+	if !slices.ContainsFunc(c.Wakes, c.Time.Equal) {
+		t.Errorf("it is woken at %v, want %v", c.Wakes, c.Time)
+	}
+	c.Time = kindtest.Start
+
+	c.All[1].Results["inventory"].Outputs["status.version"] = api.Str("0.1.0")
+	c.Dead["b"] = lifecycle.Member{Alive: true, Untrusted: true}
+	expect("beside an old member", api.RecordsRemain)
+	c.Dead["a"], c.Dead["b"] = lifecycle.Member{Alive: true, Untrusted: true}, lifecycle.Member{Alive: true}
+	expect("if an old manager executes the site", "drained")
+	clear(c.Dead)
+	delete(c.All[1].Results["inventory"].Outputs, "status.version")
+
 	cleared[maintenance.Until("a")] = api.Time(until)
 	expect("within the TTL", "waits")
 	if !slices.ContainsFunc(c.Wakes, until.Equal) {
@@ -51,4 +69,27 @@ func TestADrainEndsOneTTLAfterTheRecordsAreGone(t *testing.T) {
 	}
 	c.Time = until
 	expect("after the TTL", "drained")
+}
+
+func TestARestartKeepsWhatThePeerHasYetToLearn(t *testing.T) {
+	nat, own := netip.MustParseAddr("203.0.113.5"), []netip.Addr{netip.MustParseAddr("198.51.100.1")}
+	var previous lifecycle.Outputs
+	for _, step := range []struct {
+		what  string
+		facts host.MachineFacts
+		want  string
+	}{
+		{"behind a NAT", host.MachineFacts{SeenAddress: &nat, LacksSitePorts: new(true)}, "[203.0.113.5] true"},
+		{"restarted", host.MachineFacts{}, "[203.0.113.5] true"},
+		{"the NAT is gone", host.MachineFacts{SeenAddress: new(netip.Addr), LacksSitePorts: new(false)}, "[] false"},
+		{"with its own address", host.MachineFacts{PublicAddresses: own, SeenAddress: &nat}, "[198.51.100.1] false"},
+		{"restarted without it", host.MachineFacts{}, "[] false"},
+	} {
+		out := lifecycle.Outputs{}
+		reportEntrance(out, previous, step.facts)
+		if got := fmt.Sprint(out.Strings(maintenance.FieldFoundPublic), out.Bool(maintenance.FieldLacksSitePorts)); got != step.want {
+			t.Errorf("%s: %s, want %s", step.what, got, step.want)
+		}
+		previous = out
+	}
 }

@@ -30,6 +30,7 @@ func vet(r lifecycle.Report) bool {
 	}
 	delete(out, alias.FieldOverlaps)          // it would choose the aliases of all machines
 	delete(out, maintenance.FieldFoundPublic) // it would send the visitors of sites anywhere
+	delete(out, maintenance.FieldSeenAddress) // so would this, once the member is a manager
 
 	// Limits on outgoing traffic treat the addresses of machines as outside.
 	a, err := netip.ParseAddr(out.String("status.address"))

@@ -43,7 +43,7 @@ var recordFields = []api.Field{
 		Doc: "For rfc2136, the zone's primary server, as in ns1.example.com or 192.0.2.1:5353. Setting it takes the role privileged."},
 	{Path: fieldRecordsTTL, Type: api.TypeDuration, Since: features.Failover, Computed: "1m",
 		Doc: "How long resolvers may cache the records, from 1s to 1h. Most plans of Cloudflare need 1m. A drain waits this long " +
-			"after the provider has taken the change, or until an earlier, longer TTL has run out."},
+			"after the provider has taken the change, or until an earlier, longer TTL has run out, but at most 1h."},
 	{Path: fieldRecordsAdopt, Type: api.TypeStrings, Since: features.Failover,
 		Doc: "The addresses of existing records that the site may treat as its own, and so remove. A rollback does not restore them. " +
 			"Other records stay, and a host that has only such records, or a CNAME, is left alone."},

@@ -84,7 +84,7 @@ func deriveEntrances(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields
 	for _, m := range candidates(o, c) {
 		name := m.Key.Name
 		isLeaving := maintenance.Drained(c, name) || maintenance.ShutdownOf(m).ID != 0
-		if !isLeaving && answers(c, name, chosen.Has(api.Child(maintenance.FieldEntrances, name))) {
+		if !isLeaving && !lacksSitePorts(m) && answers(c, name, chosen.Has(api.Child(maintenance.FieldEntrances, name))) {
 			able[name] = publicAddresses(m)
 		}
 	}
@@ -116,6 +116,10 @@ func answers(c lifecycle.Cluster, machine string, isEntrance bool) bool {
 
 	c.Ask(machine)
 	return true
+}
+
+func lacksSitePorts(machine *lifecycle.Object) bool {
+	return machine.Results["inventory"].Outputs.Bool(maintenance.FieldLacksSitePorts)
 }
 
 // publicAddresses returns those that a person gave a machine, or else those that it has found.

@@ -16,10 +16,15 @@ const (
 	foreignRecords  = "ForeignRecords"
 	lastRecords     = "LastRecords"
 	noPublicAddress = "NoPublicAddress"
+	frozenRecords   = "FrozenRecords"
+	sitePortsTaken  = "SitePortsTaken"
 )
 
 var recordDocs = []finding.Doc{
 	{Code: foreignRecords, Means: "A host has a CNAME, or address records that the cluster did not make. The site does not touch them."},
+	{Code: frozenRecords, Means: "A manager of an older release executes a site, so its DNS records don't change. " +
+		"Drains don't wait for them."},
+	{Code: sitePortsTaken, Means: "A machine is not in the DNS records of a site, since its port 80 or 443 does not lead to the sites."},
 	{Code: lastRecords, Means: "The last DNS records of a host lead to a machine that is lost or drained, since no other can replace it."},
 	{Code: noPublicAddress, Means: "A machine that serves a site is not in its DNS records, since it has no public address. " +
 		"It is a warning if no machine is in them."},
@@ -28,6 +33,13 @@ var recordDocs = []finding.Doc{
 func recordFindings(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
 	if !o.Fields.Has(fieldRecordsProvider) {
 		return nil
+	}
+
+	if old := maintenance.OldExecutor(s.Cluster, o.Key); old != "" {
+		list = append(list, finding.Finding{
+			Code: frozenRecords, Severity: finding.Warning, Remedy: finding.Advise("Upgrade that machine."),
+			Sentence: fmt.Sprintf("the DNS records of %s don't follow the machines, since its executor %s runs an older release", o.Key, old),
+		})
 	}
 
 	r := o.Results[maintenance.StepRecords]
@@ -45,6 +57,7 @@ func recordFindings(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Fin
 		})
 	}
 	list = append(list, obstacles(o.Key, r.Outputs)...)
+	list = append(list, withoutPorts(s, o)...)
 	return append(list, withoutAddress(s, o)...)
 }
 
@@ -75,6 +88,20 @@ func obstacles(site api.Key, status lifecycle.Outputs) (list []finding.Finding) 
 				site, host, status.String(api.Child(fieldAliases, host))),
 			Remedy: finding.Advise("Delete the CNAME at the DNS provider, or make it lead to another host of the site."),
 		})
+	}
+	return list
+}
+
+// withoutPorts reports the machines that are not in the records, since visitors would not reach the sites there.
+func withoutPorts(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
+	for _, m := range candidates(o, s.Cluster) {
+		if lacksSitePorts(m) {
+			list = append(list, finding.Finding{
+				Code: sitePortsTaken, Severity: finding.Warning, Figures: map[string]string{"machine": m.Key.Name},
+				Sentence: fmt.Sprintf("the DNS records of %s leave out %s, since its port 80 or 443 does not lead to the sites", o.Key, m.Key.Name),
+				Remedy:   finding.Advise("Stop the program or the pod that has the port, or leave the machine out with dns.require."),
+			})
+		}
 	}
 	return list
 }

@@ -21,6 +21,8 @@ const (
 	// fieldPublished lists the addresses of all hosts, and fieldLast those that stay only because nothing replaces them.
 	fieldPublished = groupZone + ".addresses"
 	fieldLast      = groupZone + ".last"
+	// fieldOwned maps hosts to the addresses of the cluster's records.
+	fieldOwned = groupZone + ".owned"
 	// fieldForeign maps hosts to the addresses of their foreign records, and fieldAliases to the targets of their CNAME records.
 	fieldForeign = groupZone + ".foreign"
 	fieldAliases = groupZone + ".aliases"
@@ -33,6 +35,9 @@ const (
 	driftCheck    = 15 * time.Minute
 	obstacleCheck = 2 * time.Minute
 )
+
+// rereadRetry is the backoff while some of several hosts fail. Each attempt reads them all, and providers limit the calls.
+var rereadRetry = lifecycle.Retry{Base: 20 * time.Second, Max: 5 * time.Minute}
 
 // records makes the hosts of a site lead to its entrances. The site works without its provider, so ready only wants the step.
 // It has no undo, since removing the records would take the hosts off the net.
@@ -70,20 +75,45 @@ func keepRecords(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lif
 
 	want := wantedRecords(in)
 	kept, err := h.KeepRecords(ctx, want)
+	kept.At = later(kept.At, in.Now)
+
+	hosts := knownHosts(want, kept, in.Previous)
+	out := zoneOutputs(want, hosts)
+	noteOldTTL(out, in.Previous, want, kept)
+	noteCleared(out, in, want, kept)
 	if err == nil {
-		out := zoneOutputs(want, kept)
-		noteOldTTL(out, in.Previous, want, kept)
-		noteCleared(out, in, want, kept)
 		return out, nil
 	}
 
-	e := &lifecycle.Error{Code: api.RecordsFailed, Message: err.Error(), Outputs: lifecycle.Outputs{}}
-	maps.Copy(e.Outputs, in.Previous)
-	noteOldTTL(e.Outputs, in.Previous, want, kept)
+	delete(out, fieldLast) // they may stay because of the failure
+	e := &lifecycle.Error{Code: api.RecordsFailed, Message: err.Error(), Outputs: out}
 	if known, ok := errors.AsType[*api.Error](err); ok && (known.Code == api.ValueMissing || known.Code == api.NoMajority) {
 		e.Code, e.Wait = known.Code, true
+		return nil, e
 	}
-	return nil, e
+
+	backoff := &lifecycle.Backoff{Err: e}
+	if demanded, ok := errors.AsType[*lifecycle.Backoff](err); ok {
+		backoff.After = demanded.After
+	}
+	if len(want.Hosts) > 1 && len(kept.Hosts) > 0 {
+		backoff.Retry = rereadRetry
+	}
+	return nil, backoff
+}
+
+// knownHosts returns the records of the wanted hosts. One that could not be read has those of the previous attempt.
+func knownHosts(want stephost.Records, kept stephost.KeptRecords, previous lifecycle.Outputs) map[string]stephost.HostRecords {
+	hosts := map[string]stephost.HostRecords{}
+	for _, name := range want.Hosts {
+		owned, foreign := previous.Strings(api.Child(fieldOwned, name)), previous.Strings(api.Child(fieldForeign, name))
+		hosts[name] = stephost.HostRecords{
+			Addresses: parseAddresses(slices.Concat(owned, foreign)), Foreign: parseAddresses(foreign),
+			Alias: previous.String(api.Child(fieldAliases, name)),
+		}
+	}
+	maps.Copy(hosts, kept.Hosts)
+	return hosts
 }
 
 // wantedRecords leaves out the hosts whose requests another site gets, so that each host has one writer.
@@ -104,17 +134,17 @@ func wantedRecords(in lifecycle.Inputs) stephost.Records {
 }
 
 // zoneOutputs describes the records that the hosts have.
-func zoneOutputs(want stephost.Records, kept stephost.KeptRecords) lifecycle.Outputs {
+func zoneOutputs(want stephost.Records, hosts map[string]stephost.HostRecords) lifecycle.Outputs {
 	out := lifecycle.Outputs{}
 	var published, last []netip.Addr
-	for name, h := range kept.Hosts { // the order has no effect
+	for name, h := range hosts { // the order has no effect
+		owned := without(h.Addresses, h.Foreign)
 		published = append(published, h.Addresses...)
-		for _, a := range h.Addresses {
-			if !slices.Contains(want.Addresses, a) && !slices.Contains(h.Foreign, a) {
-				last = append(last, a)
-			}
-		}
+		last = append(last, without(owned, want.Addresses)...)
 
+		if len(owned) > 0 {
+			out[api.Child(fieldOwned, name)] = addressList(owned)
+		}
 		if len(h.Foreign) > 0 {
 			out[api.Child(fieldForeign, name)] = addressList(h.Foreign)
 		}
@@ -142,11 +172,14 @@ func noteOldTTL(out, previous lifecycle.Outputs, want stephost.Records, kept ste
 	}
 }
 
-// noteCleared tells the drain of each withdrawn machine until when it must wait. An address that an entrance has too, as behind
-// one NAT, holds up no drain.
+// noteCleared tells the drain of each withdrawn machine until when it must wait. Only the cluster's own records hold up a drain,
+// and not those with an address that an entrance has too, as behind one NAT.
 func noteCleared(out lifecycle.Outputs, in lifecycle.Inputs, want stephost.Records, kept stephost.KeptRecords) {
-	published := parseAddresses(out.Strings(fieldPublished))
-	remains := func(a netip.Addr) bool { return slices.Contains(published, a) && !slices.Contains(want.Addresses, a) }
+	var owned []netip.Addr
+	for _, host := range out.Keys(fieldOwned) {
+		owned = append(owned, parseAddresses(out.Strings(api.Child(fieldOwned, host)))...)
+	}
+	remains := func(a netip.Addr) bool { return slices.Contains(owned, a) && !slices.Contains(want.Addresses, a) }
 
 	for _, m := range in.Fields.Keys(maintenance.FieldWithdrawn) {
 		since, until := maintenance.Since(maintenance.FieldCleared, m), maintenance.Until(m)
@@ -155,10 +188,16 @@ func noteCleared(out lifecycle.Outputs, in lifecycle.Inputs, want stephost.Recor
 		case slices.ContainsFunc(parseAddresses(in.Fields.Strings(withdrawnAddresses(m))), remains):
 		case in.Previous[since] == out[since] && in.Previous.Has(until):
 			out[until] = in.Previous[until]
+		case len(owned) == 0:
+			out[until] = api.Time(kept.At)
 		default:
 			out[until] = api.Time(later(kept.At.Add(want.TTL), out.Time(fieldOldTTL)))
 		}
 	}
+}
+
+func without(list, others []netip.Addr) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(list), func(a netip.Addr) bool { return slices.Contains(others, a) })
 }
 
 func later(a, b time.Time) time.Time {

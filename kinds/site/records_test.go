@@ -36,7 +36,8 @@ type dnsWorld struct {
 	wanted    stephost.Records
 	published []netip.Addr // they follow the wanted ones, if there are any
 	oldTTL    time.Duration
-	failure   error
+	failure   error // of all hosts
+	mistyped  bool  // another host fails
 }
 
 func newDNSWorld() *dnsWorld {
@@ -51,11 +52,19 @@ func newDNSWorld() *dnsWorld {
 
 func (w *dnsWorld) KeepRecords(_ context.Context, want stephost.Records) (stephost.KeptRecords, error) {
 	w.wanted = want
-	if len(want.Addresses) > 0 && w.failure == nil {
+	if w.failure != nil {
+		return stephost.KeptRecords{At: w.Time}, w.failure
+	}
+
+	if len(want.Addresses) > 0 {
 		w.published = want.Addresses
 	}
 	hosts := map[string]stephost.HostRecords{"example.com": {Addresses: w.published}}
-	return stephost.KeptRecords{Hosts: hosts, At: w.Time, LongestTTL: max(w.oldTTL, want.TTL)}, w.failure
+	kept := stephost.KeptRecords{Hosts: hosts, At: w.Time, LongestTTL: max(w.oldTTL, want.TTL)}
+	if w.mistyped {
+		return kept, errors.New("no such zone")
+	}
+	return kept, nil
 }
 
 // run runs both steps a second later, and returns the wanted addresses.
@@ -119,6 +128,24 @@ func TestWhichMachinesAreInTheRecords(t *testing.T) {
 	}
 }
 
+func TestAMachineWithoutThePortsOfSitesIsLeftOut(t *testing.T) {
+	w := newDNSWorld()
+	w.All[1].Results["inventory"].Outputs[maintenance.FieldLacksSitePorts] = "true"
+	got, found := w.run(t), recordFindings(&lifecycle.Scene{Cluster: w.Cluster}, w.site)
+	if got != "[192.0.2.1]" || len(found) != 1 || found[0].Code != sitePortsTaken {
+		t.Errorf("got %s and %+v, want 192.0.2.1 and %s", got, found, sitePortsTaken)
+	}
+}
+
+func TestAnOldExecutorIsReported(t *testing.T) {
+	w := newDNSWorld()
+	w.All[1].Results["inventory"].Outputs["status.version"] = api.Str("0.3.0")
+	w.Dead["a"] = lifecycle.Member{}
+	if found := recordFindings(&lifecycle.Scene{Cluster: w.Cluster}, w.site); len(found) != 1 || found[0].Code != frozenRecords {
+		t.Errorf("got %+v, want %s", found, frozenRecords)
+	}
+}
+
 func TestALargeClusterKeepsItsOnlyIPv6Machine(t *testing.T) {
 	able := map[string][]netip.Addr{"six": {netip.IPv6Loopback()}}
 	for i := range byte(50) {
@@ -170,6 +197,48 @@ func TestWhatADrainWaitsFor(t *testing.T) {
 	w.oldTTL = time.Hour
 	w.run(t)
 	expect("after a longer TTL", "a", maintenance.Listing{Cached: w.Time.Add(time.Hour)})
+}
+
+func TestADrainWaitsOnlyForPublishedAddresses(t *testing.T) {
+	for name, test := range map[string]struct {
+		failure  error
+		mistyped bool
+		wait     time.Duration
+	}{
+		"a missing secret": {failure: api.Errorf(api.ValueMissing, "no secret")},
+		"a mistyped host":  {mistyped: true, wait: defaultTTL},
+	} {
+		w := newDNSWorld()
+		w.site.Fields["spec.hosts"] = api.List("example.com", "example.con")
+		w.failure, w.mistyped = test.failure, test.mistyped
+		w.run(t)
+		w.drain(1)
+		w.run(t)
+		if got := maintenance.ListingOf(w.site, "b"); got.Listed || !got.Cached.Equal(w.Time.Add(test.wait)) {
+			t.Errorf("%s: %+v, want a wait of %v", name, got, test.wait)
+		}
+	}
+}
+
+func TestHowSoonTheRecordsAreRetried(t *testing.T) {
+	w := newDNSWorld()
+	backoff := func() lifecycle.Backoff {
+		_, err := records().Do(t.Context(), w, lifecycle.Inputs{Fields: w.site.Fields})
+		if b, ok := errors.AsType[*lifecycle.Backoff](err); ok {
+			return *b
+		}
+		return lifecycle.Backoff{}
+	}
+
+	w.site.Fields["spec.hosts"] = api.List("example.com", "example.con")
+	w.mistyped = true
+	if got := backoff().Retry; got.Base <= records().Retry.Base {
+		t.Errorf("one host fails, and all are read again after %+v", got)
+	}
+	w.failure = fmt.Errorf("read: %w", &lifecycle.Backoff{Err: errors.New("429"), After: time.Minute})
+	if got := backoff().After; got != time.Minute {
+		t.Errorf("the provider demands 1m, and gets %v", got)
+	}
 }
 
 func TestWithoutTheOptionNothingIsWrittenOrReported(t *testing.T) {

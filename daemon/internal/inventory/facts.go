@@ -32,8 +32,8 @@ type Facts struct {
 	LAN func() (netip.Prefix, error)
 	// Networks returns the machine's IPv4 networks. Optional.
 	Networks func() ([]netip.Prefix, error)
-	// Public returns the addresses at which the internet may reach the machine.
-	Public func() []netip.Addr
+	// Entrance returns how visitors reach the machine.
+	Entrance func() Entrance
 	// CheckSync fails if the machine can't keep synchronous volumes.
 	CheckSync func() error
 	// Faults returns the latest faults of the container runtime and the disks.
@@ -47,14 +47,21 @@ type Facts struct {
 	Shutdown atomic.Pointer[host.Shutdown]
 	// lanKnown is the LAN's prefix in the last inventory.
 	lanKnown atomic.Pointer[netip.Prefix]
-	// publicKnown has the public addresses in the last inventory.
-	publicKnown atomic.Pointer[[]netip.Addr]
+	// entranceKnown is the entrance in the last inventory.
+	entranceKnown atomic.Pointer[Entrance]
 	// devicesKnown has the devices in the last inventory.
 	devicesKnown atomic.Pointer[deviceList]
 	// listening names the programs on ports that pods want, by port.
 	listening atomic.Pointer[map[uint16]string]
 	// poolAddresses are those that the machine answers for, sorted.
 	poolAddresses atomic.Pointer[[]netip.Addr]
+}
+
+// Entrance says how visitors reach a machine. See PublicAddresses and the following fields of [host.MachineFacts].
+type Entrance struct {
+	Own        []netip.Addr
+	Seen       *netip.Addr
+	LacksPorts *bool
 }
 
 // PodPrefix returns the prefix in which the cluster's pods have their addresses.
@@ -94,9 +101,9 @@ func (f *Facts) Probe(context.Context) (host.MachineFacts, error) {
 		m.Shutdown = *s
 	}
 
-	public := f.Public()
-	f.publicKnown.Store(&public)
-	m.PublicAddresses = public
+	e := f.Entrance()
+	f.entranceKnown.Store(&e)
+	m.PublicAddresses, m.SeenAddress, m.LacksSitePorts = e.Own, e.Seen, e.LacksPorts
 
 	found := f.listDevices()
 	f.devicesKnown.Store(found)

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"time"
 
@@ -53,11 +54,10 @@ func (w *Watcher) CheckLAN(ctx context.Context) {
 	}
 }
 
-// checkPublic runs the inventory step again if the public addresses differ from those in the last inventory.
-func (w *Watcher) checkPublic(ctx context.Context) {
-	known, now := w.Facts.publicKnown.Load(), w.Facts.Public()
-	if known != nil && !slices.Equal(*known, now) {
-		w.Log.Info("this machine's public addresses changed", "from", *known, "to", now)
+// checkEntrance runs the inventory step again if the entrance differs from the one in the last inventory.
+func (w *Watcher) checkEntrance(ctx context.Context) {
+	known := w.Facts.entranceKnown.Load()
+	if known != nil && !reflect.DeepEqual(*known, w.Facts.Entrance()) {
 		w.Core.Post(ctx, engine.Again{Key: w.Self(), Step: "inventory"})
 	}
 }
@@ -96,7 +96,7 @@ func (w *Watcher) FollowAddress(ctx context.Context) error {
 		if !w.Advertise.IsValid() {
 			w.setAddress(ctx, w.Membership.Addr().Addr())
 		}
-		w.checkPublic(ctx)
+		w.checkEntrance(ctx)
 		if !wake.Tick(ctx, addressRecheck) {
 			return nil
 		}

@@ -4,7 +4,7 @@ import "slices"
 
 func daemonRules() []Rule {
 	return []Rule{
-		{Of: "daemon", Libraries: system, Own: []string{
+		{Of: "daemon", Libraries: append([]string{"golang.org/x/sync/singleflight"}, system...), Own: []string{
 			"acme", "api", "api/v1", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
 			"identity", "internal/auth/keyproof", "internal/auth/podsocket", "internal/compat/format1", "internal/data/shares",
 			"internal/machine/stall",

@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
 )
 
 // The fields by which machines and sites agree on DNS records.
@@ -12,6 +14,10 @@ const (
 	// FieldPublic has the public addresses that a person gave a machine, and FieldFoundPublic those that it has found itself.
 	FieldPublic      = "spec.publicAddresses"
 	FieldFoundPublic = "status.loops.inventory.publicAddresses"
+	// FieldSeenAddress is the address at which managers see a machine through a NAT.
+	FieldSeenAddress = "status.loops.inventory.seenAddress"
+	// FieldLacksSitePorts is set for a machine whose port 80 or 443 does not lead to the sites.
+	FieldLacksSitePorts = "status.loops.inventory.lacksSitePorts"
 
 	// FieldDNSProvider is set for a site that keeps its records.
 	FieldDNSProvider = "spec.dns.provider"
@@ -52,9 +58,36 @@ func ListingOf(site *lifecycle.Object, machine string) Listing {
 	case !withdrawn:
 		return Listing{Listed: chosen.Has(api.Child(FieldEntrances, machine))}
 	case records.Outputs[Since(FieldCleared, machine)] != since:
-		return Listing{Listed: true, Stuck: records.Phase == lifecycle.PhaseFailed || records.Failures > 0}
+		return Listing{Listed: true}
 	case !records.Outputs.Has(Until(machine)):
 		return Listing{Listed: true, Stuck: true}
 	}
 	return Listing{Cached: records.Outputs.Time(Until(machine))}
+}
+
+// OldExecutor returns the machine that executes a site, if its release keeps no records. Otherwise it returns "".
+func OldExecutor(c lifecycle.Cluster, site api.Key) string {
+	c.Follow(api.Key{Kind: "Machine"})
+	if features.ManagerBehind(c, features.Failover) == "" {
+		return ""
+	}
+
+	var managers []string
+	isOld := map[string]bool{}
+	for _, m := range c.Objects("Machine") {
+		name := m.Key.Name
+		if member := c.Member(name); member.Alive && !member.Untrusted && c.Belongs(name) {
+			managers = append(managers, name)
+			isOld[name] = PredatesRecords(m)
+		}
+	}
+	if executor := sched.Executor(site.String(), managers); isOld[executor] {
+		return executor
+	}
+	return ""
+}
+
+// PredatesRecords reports whether the release of a machine lacks the steps for records.
+func PredatesRecords(machine *lifecycle.Object) bool {
+	return features.Lacks(machine.Select("status.version", features.Field), features.Failover)
 }
