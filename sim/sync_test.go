@@ -273,3 +273,17 @@ func TestSyncIsTurnedOffWhileTheVolumesOfAPodAreApart(t *testing.T) {
 		t.Errorf("the pod does not write: %v", s.violation)
 	}
 }
+
+func TestSyncNamesTheVolumeWhoseMoveHoldsUpItsGroup(t *testing.T) {
+	s := synced{scenario: scenarioOf(t, Config{Seed: 1, Peers: 3, Duration: time.Minute, Calm: true, Sync: true})}
+	t.Cleanup(s.pairs.close)
+	o := owner{pairs: s.pairs, volumes: []string{"data", "log"}, onLoss: "wait", size: 1 << 30, sync: true}
+	o.apply(s.machines[0])
+	s.runFor(20 * time.Second)
+
+	at := s.awaitSync()
+	log, _ := at.core.See(volume.Key("default", "db-log"))
+	o.request(at, volume.Of(log.Object), volume.Request{Machine: "m9"})
+	s.runFor(5 * time.Second)
+	says(t, s.why(at, "volume/db-data"), "`peer volume cancel volume/db-log`")
+}

@@ -78,11 +78,11 @@ const anyMachine = ""
 
 // moveFacts are the inputs of [chooseTarget].
 type moveFacts struct {
-	Key   api.Key
 	Home  string
 	Users []User
-	// Requested is the machine that a person has chosen for the group, or "".
+	// Requested is the machine that a person has chosen for the group, or "". Requester is the volume that has this request.
 	Requested string
+	Requester api.Key
 	// Preferred are the machines to which the least data has to move, best first.
 	Preferred []string
 
@@ -105,7 +105,7 @@ type moveFacts struct {
 func (g *group) moveFacts() moveFacts {
 	home := g.self.Home()
 	return moveFacts{
-		Key: g.self.Key, Home: home, Users: g.users, Requested: g.requested(), Preferred: g.preferred(),
+		Home: home, Users: g.users, Requested: g.requested(), Requester: g.requester().Key, Preferred: g.preferred(),
 
 		HeldByDrain:         draining{g}.stays,
 		Tied:                draining{g}.tied,

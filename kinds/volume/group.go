@@ -178,13 +178,16 @@ func (g *group) standby(s State) (first string) {
 }
 
 // requested returns the machine that a person has chosen for the group, or "".
-func (g *group) requested() string {
+func (g *group) requested() string { return g.requester().Request.Machine }
+
+// requester returns the volume whose request counts for the group, or the zero value.
+func (g *group) requester() State {
 	for _, s := range g.volumes {
 		if s.Request.Machine != "" && s.Claim.Machine != "" {
-			return s.Request.Machine
+			return s
 		}
 	}
-	return ""
+	return State{}
 }
 
 // preferred returns the machines to which the least data has to move, best first.

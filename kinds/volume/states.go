@@ -221,7 +221,7 @@ func bestMachine(f moveFacts) (machine, why string) {
 		case preferred == f.Home && f.HomeUsable() && f.Tied():
 			return f.Home, fmt.Sprintf("it stays with a directory that its pod writes to, although %s; `peer volume move` parts them", why)
 		case preferred == f.Requested && preferred != f.Home && f.HomeUsable() && !f.Barred(f.Home):
-			return f.Home, fmt.Sprintf("it can't move as requested: %s; `peer volume cancel %s` ends the request", why, f.Key)
+			return f.Home, fmt.Sprintf("it can't move as requested: %s; `peer volume cancel %s` ends the request", why, f.Requester)
 		}
 	}
 
