@@ -50,6 +50,9 @@ func (c *checker) open() (invariant int, why string) {
 	if why := c.w.quorumLost(); why != "" {
 		return 10, why
 	}
+	if c.w.cfg.Sync {
+		c.w.pairs.check.answerVolumes()
+	}
 	if why := c.unrest(); why != "" {
 		return 10, why
 	}

@@ -17,8 +17,7 @@ import (
 )
 
 // stranded checks invariant 10 once all machines are mended. It returns a volume that is not in sync, or a pod that does not run, or
-// "". Meanwhile a person resumes the drained machines, answers the volumes that have a reason to ask, and deletes a pod that has come
-// back, through a concurrent edit or a forked log.
+// "". Meanwhile a person resumes the drained machines, and deletes a pod that has come back, through a concurrent edit or a forked log.
 func (c *syncChecker) stranded() (why string) {
 	if len(c.w.broken) > 0 {
 		return ""
@@ -32,7 +31,6 @@ func (c *syncChecker) stranded() (why string) {
 	}
 
 	for _, o := range at.core.List("Volume") {
-		c.answer(at, o)
 		why = cmp.Or(why, unconverged(o), c.unequal(volume.Of(o.Object)))
 	}
 	for _, o := range at.core.List("Pod") {
@@ -104,6 +102,28 @@ func (c *syncChecker) isProven(v volume.State, i *image) bool {
 // answerAfter is how long a volume asks until a person answers. It outlasts the pause between two attempts.
 const answerAfter = 25 * time.Second
 
+// answerVolumes lets a person answer the volumes that have a reason to ask. That does not wait until the cluster is at rest, since
+// the pods of such a volume count as progressing for as long as their stop on a drained machine may take.
+func (c *syncChecker) answerVolumes() {
+	if len(c.w.broken) > 0 || len(c.w.running()) < len(c.w.members()) {
+		return
+	}
+	at := c.w.members()[0]
+	for _, o := range at.core.List("Volume") {
+		c.answer(at, o)
+	}
+}
+
+// toCancel returns the volume whose request a message tells a person to cancel.
+func toCancel(at *machine, o engine.Seen) (volume.State, bool) {
+	for _, named := range at.core.Objects("Volume") {
+		if strings.Contains(steps(o.Eval), "`peer volume cancel "+named.Key.String()+"`") {
+			return volume.Of(named), true
+		}
+	}
+	return volume.State{}, false
+}
+
 func (c *syncChecker) answer(at *machine, o engine.Seen) {
 	v := volume.Of(o.Object)
 	asks := slices.ContainsFunc(o.Eval.Steps, func(s lifecycle.StepState) bool {
@@ -119,6 +139,9 @@ func (c *syncChecker) answer(at *machine, o engine.Seen) {
 	}
 
 	delete(c.asking, v.Key)
+	if named, ok := toCancel(at, o); ok {
+		v = named
+	}
 	if v.Request.Machine != "" && v.Request.From == "" {
 		c.w.people.write(at, "cancel the move", peer.Edit{Kind: peer.EditPatch, Key: v.Key, Unset: []string{volume.FieldRequest}})
 	} else if reason := c.reasonToAsk(v); reason != "" {

@@ -144,6 +144,10 @@ func (w *World) seesaw(holder *machine, mend func(), until time.Duration) {
 
 // cutOff disconnects a machine for a time, or until the result is called.
 func (w *World) cutOff(m *machine, d time.Duration) (mend func()) {
+	if !w.faulty { // nothing would mend it
+		return func() {}
+	}
+
 	w.say("%s is cut off", m.name)
 	unblock := w.net.block(map[int]bool{m.index: true}, false)
 	mend = func() {
