@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/base/heap"
 	"starling.dev/starling/internal/dev/bench/durable"
 	"starling.dev/starling/internal/dev/bench/rig"
 )
@@ -89,6 +90,7 @@ func serve() (err error) {
 	if err := json.Unmarshal([]byte(os.Getenv("STARLING_BENCH_SERVE")), &what); err != nil {
 		return fmt.Errorf("read what to serve: %w", err)
 	}
+	heap.Pace() // as the daemon does
 	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	r, err := rig.Open(rig.Config{Dir: what.Dir, Machine: 1, Machines: 1, Logger: logger})
 	if err != nil {
