@@ -16,7 +16,7 @@ import (
 // entrance returns how visitors reach this machine.
 func (d *Daemon) entrance() inventory.Entrance {
 	return inventory.Entrance{
-		Own: gossip.OutsideAddrs(d.mesh.Membership), Seen: gossip.SeenByManagers(d.mesh.Transport), LacksPorts: d.follower.LacksSitePorts(),
+		Own: gossip.OutsideAddrs(d.mesh.Membership), Seen: gossip.SeenByManagers(d.mesh.Transport), LackedPort: d.follower.LackedSitePort(),
 	}
 }
 

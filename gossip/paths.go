@@ -38,7 +38,7 @@ func newPaths(t *Transport) *Paths {
 		carriers:  carriers{t: t, searches: map[uint64]*search{}, blamed: map[carriage]time.Time{}},
 		passages:  newPassages(t),
 		detours:   detours{t: t, arrivals: make(chan arrival, maxArrivals), of: map[crdt.MachineID]*udpPath{}},
-		seen:      sightings{t: t, claims: map[*conn]claim{}},
+		seen:      sightings{t: t, claims: map[*conn]claim{}, unattested: time.Now()},
 		newcomers: newcomers{t: t, referred: map[crdt.MachineID]referral{}},
 		tunnels:   newListener(t),
 		retry:     make(chan struct{}, 1),

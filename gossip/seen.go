@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"sync"
+	"time"
 )
 
 // Behind a NAT, a machine does not know the address that others see. So each side of a connection tells the other. The result is
@@ -30,6 +31,8 @@ type sightings struct {
 	claims   map[*conn]claim // at most one for each open connection
 	chosen   Sighting        // stays when the claims end, since connections come and go
 	attested *netip.Addr     // the last chosen address that a manager supported, or nil
+	// unattested is the time since when no manager supports the chosen address. It is zero while one does.
+	unattested time.Time
 }
 
 // hear records a frameSeen.
@@ -102,7 +105,9 @@ func (s *sightings) chooseLocked() {
 	}
 	best.Dialable = best.Dialable || votes[best.Addr].dialers > 0
 	if votes[best.Addr].managers > 0 {
-		s.attested = &best.Addr
+		s.attested, s.unattested = &best.Addr, time.Time{}
+	} else if s.unattested.IsZero() {
+		s.unattested = time.Now()
 	}
 
 	if best != s.chosen {

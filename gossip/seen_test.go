@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"starling.dev/starling/crdt"
 )
@@ -51,6 +53,27 @@ func TestOnlyManagersChooseTheAddressForVisitors(t *testing.T) {
 	if got := s.byManagers(); got == nil || *got != public {
 		t.Errorf("after the manager has gone: %v, want %v", got, public)
 	}
+}
+
+func TestAnAddressExpiresThatNoManagerConfirms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		public, manager := netip.MustParseAddr("203.0.113.5"), &conn{}
+		s := sightings{t: &Transport{}, claims: map[*conn]claim{}, unattested: time.Now()}
+		afterAnHour := func(what string, want netip.Addr) {
+			t.Helper()
+			<-time.After(attestedFor)
+			if got := s.byManagers(); got == nil || *got != want {
+				t.Errorf("%s: %v, want %v", what, got, want)
+			}
+		}
+
+		afterAnHour("without a manager since the start", netip.Addr{})
+		s.claims[manager] = claim{Sighting{Addr: public}, true}
+		s.chooseLocked()
+		afterAnHour("with a manager", public)
+		s.forget(manager)
+		afterAnHour("after it has gone", netip.Addr{})
+	})
 }
 
 func TestMemberIsBelievedOnlyAcrossNAT(t *testing.T) {

@@ -330,10 +330,10 @@ type MachineFacts struct {
 	// PublicAddresses are the machine's own public addresses, at most one of each IP family.
 	PublicAddresses []netip.Addr
 	// SeenAddress is the public address at which managers see the machine through a NAT, or invalid if there is none.
-	// It is nil if no manager has told since the peer started.
+	// It is nil while a peer that has started waits for a manager to tell.
 	SeenAddress *netip.Addr
-	// LacksSitePorts says whether port 80 or 443 fails to lead to the sites. It is nil while that is unknown.
-	LacksSitePorts *bool
+	// LackedSitePort is the first of the ports 80 and 443 that fails to lead to the sites, or 0. It is nil while that is unknown.
+	LackedSitePort *int64
 	Upgrade        Upgrade
 	Shutdown       Shutdown
 }

@@ -153,21 +153,30 @@ func (f *Follower) sitesState() string {
 	return b.String()
 }
 
-// LacksSitePorts reports whether port 80 or 443 fails to lead to the sites. It returns nil while the machine serves none.
-func (f *Follower) LacksSitePorts() *bool {
+// LackedSitePort returns the first of the ports 80 and 443 that fails to lead to the sites, or 0. It returns nil while the machine
+// serves none.
+func (f *Follower) LackedSitePort() *int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	if len(f.served) == 0 || !f.settled() {
 		return nil
 	}
-	return new(lacksSitePorts(f.sites.Report(), f.host.entrances.Ports))
+	return new(lackedSitePort(f.sites.Report(), f.host.entrances.Ports))
 }
 
-// lacksSitePorts reports whether the sites could not open a port, or the kernel leads it to a pod.
-func lacksSitePorts(r site.Report, toPods []netstack.HostPort) bool {
-	isOfSites := func(p netstack.HostPort) bool { return p.Host == httpPort || p.Host == httpsPort }
-	return r.Failed != "" || r.NoHTTPS != "" || slices.ContainsFunc(toPods, isOfSites)
+// lackedSitePort returns the first port that the sites could not open, or that the kernel leads to a pod.
+func lackedSitePort(r site.Report, toPods []netstack.HostPort) int64 {
+	isOfPod := func(port uint16) bool {
+		return slices.ContainsFunc(toPods, func(p netstack.HostPort) bool { return p.Host == port })
+	}
+	switch {
+	case r.Failed != "" || isOfPod(httpPort):
+		return httpPort
+	case r.NoHTTPS != "" || isOfPod(httpsPort):
+		return httpsPort
+	}
+	return 0
 }
 
 // Health returns the fault of the machine's services, or "" if they work, and the report of its sites.

@@ -68,7 +68,7 @@ func inventory() lifecycle.Loop {
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
 				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
 				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses, maintenance.FieldFoundPublic,
-				maintenance.FieldSeenAddress, maintenance.FieldLacksSitePorts,
+				maintenance.FieldSeenAddress, maintenance.FieldLackedSitePort,
 			},
 			Timeout: 10 * time.Second,
 			Do:      stephost.Do(probe),

@@ -24,7 +24,7 @@ const (
 	// derivedListing says what a drain waits for, or is "". derivedStuck is true if waiting may not help.
 	derivedListing = "listing.reason"
 	derivedStuck   = "listing.stuck"
-	// longestWait bounds the wait for one site, from when it has withdrawn the machine. The users of any namespace can make sites,
+	// longestWait bounds the wait for one site, from when it has learned of the drain. The users of any namespace can make sites,
 	// so none may hold up a drain for ever. It equals the longest TTL of a site.
 	longestWait = time.Hour
 )
@@ -63,12 +63,12 @@ func reportEntrance(out, previous lifecycle.Outputs, inv host.MachineFacts) {
 	}
 	reportAddresses(out, maintenance.FieldFoundPublic, public)
 
-	lacksPorts := previous.Bool(maintenance.FieldLacksSitePorts)
-	if inv.LacksSitePorts != nil {
-		lacksPorts = *inv.LacksSitePorts
+	lacked := previous.Int(maintenance.FieldLackedSitePort)
+	if inv.LackedSitePort != nil {
+		lacked = *inv.LackedSitePort
 	}
-	if lacksPorts {
-		out[maintenance.FieldLacksSitePorts] = api.Bool(true)
+	if lacked != 0 {
+		out[maintenance.FieldLackedSitePort] = api.Int(lacked)
 	}
 }
 
@@ -150,11 +150,11 @@ func awaits(c lifecycle.Cluster, site *lifecycle.Object, machine string) bool {
 		return false // its records don't change
 	}
 
-	withdrawn := site.Results[maintenance.StepEntrances].Outputs.Time(maintenance.Since(maintenance.FieldWithdrawn, machine))
-	if withdrawn.IsZero() {
+	began := site.Results[maintenance.StepEntrances].Outputs.Time(maintenance.DrainedSince(machine))
+	if began.IsZero() {
 		return true
 	}
-	end := withdrawn.Add(longestWait)
+	end := began.Add(longestWait)
 	if !c.Now().Before(end) {
 		return false
 	}

@@ -18,11 +18,12 @@ import (
 func TestADrainEndsOneTTLAfterTheRecordsAreGone(t *testing.T) {
 	c, since, until := kindtest.NewCluster(), api.Time(kindtest.Start), kindtest.Start.Add(time.Minute)
 	m, cleared := c.All[0], lifecycle.Outputs{}
+	chosen := lifecycle.Outputs{maintenance.Since(maintenance.FieldWithdrawn, "a"): since}
 	m.Fields["lifecycle.target"] = api.Str(api.TargetDrained)
 	c.All = append(c.All, &lifecycle.Object{
 		Key: api.Key{Kind: "Site", Namespace: "default", Name: "shop"}, Fields: api.Fields{maintenance.FieldDNSProvider: api.Str("rfc2136")},
 		Results: map[string]lifecycle.Result{
-			maintenance.StepEntrances: {Outputs: lifecycle.Outputs{maintenance.Since(maintenance.FieldWithdrawn, "a"): since}},
+			maintenance.StepEntrances: {Outputs: chosen},
 			maintenance.StepRecords:   {Outputs: cleared},
 		},
 	})
@@ -47,6 +48,10 @@ func TestADrainEndsOneTTLAfterTheRecordsAreGone(t *testing.T) {
 	expect("if a person insists", "drained")
 	delete(m.Fields, FieldIgnoreDNS)
 
+	c.Time = kindtest.Start.Add(time.Hour)
+	expect("if the drain begins an hour after the withdrawal", api.RecordsRemain)
+	c.Time, chosen[maintenance.DrainedSince("a")] = kindtest.Start, since
+	expect("at the start of the drain", api.RecordsRemain)
 	c.Time = kindtest.Start.Add(time.Hour)
 	expect("if they have stayed for an hour", "drained")
 	if !slices.ContainsFunc(c.Wakes, c.Time.Equal) {
@@ -79,15 +84,15 @@ func TestARestartKeepsWhatThePeerHasYetToLearn(t *testing.T) {
 		facts host.MachineFacts
 		want  string
 	}{
-		{"behind a NAT", host.MachineFacts{SeenAddress: &nat, LacksSitePorts: new(true)}, "[203.0.113.5] true"},
-		{"restarted", host.MachineFacts{}, "[203.0.113.5] true"},
-		{"the NAT is gone", host.MachineFacts{SeenAddress: new(netip.Addr), LacksSitePorts: new(false)}, "[] false"},
-		{"with its own address", host.MachineFacts{PublicAddresses: own, SeenAddress: &nat}, "[198.51.100.1] false"},
-		{"restarted without it", host.MachineFacts{}, "[] false"},
+		{"behind a NAT", host.MachineFacts{SeenAddress: &nat, LackedSitePort: new(int64(80))}, "[203.0.113.5] 80"},
+		{"restarted", host.MachineFacts{}, "[203.0.113.5] 80"},
+		{"the NAT is gone", host.MachineFacts{SeenAddress: new(netip.Addr), LackedSitePort: new(int64)}, "[] 0"},
+		{"with its own address", host.MachineFacts{PublicAddresses: own, SeenAddress: &nat}, "[198.51.100.1] 0"},
+		{"restarted without it", host.MachineFacts{}, "[] 0"},
 	} {
 		out := lifecycle.Outputs{}
 		reportEntrance(out, previous, step.facts)
-		if got := fmt.Sprint(out.Strings(maintenance.FieldFoundPublic), out.Bool(maintenance.FieldLacksSitePorts)); got != step.want {
+		if got := fmt.Sprint(out.Strings(maintenance.FieldFoundPublic), out.Int(maintenance.FieldLackedSitePort)); got != step.want {
 			t.Errorf("%s: %s, want %s", step.what, got, step.want)
 		}
 		previous = out

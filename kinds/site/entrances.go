@@ -23,6 +23,8 @@ const (
 	fieldChosen = groupEntrances + ".since"
 	// derivedEntrances maps the machines that should be entrances to their addresses.
 	derivedEntrances = "entrances"
+	// derivedDrained lists the drained machines.
+	derivedDrained = "drainedMachines"
 	// derivedKept is set while the steps for records have outputs, so that they drop those after spec.dns was removed.
 	derivedKept = "keptRecords"
 )
@@ -36,7 +38,7 @@ func entrances() lifecycle.Step {
 		Name:    maintenance.StepEntrances,
 		If:      []string{fieldRecordsProvider, derivedKept},
 		Where:   lifecycle.OnExecutor,
-		Reads:   []string{fieldRecordsProvider, derivedEntrances},
+		Reads:   []string{fieldRecordsProvider, derivedEntrances, derivedDrained},
 		Outputs: []string{groupEntrances},
 		Timeout: 5 * time.Second,
 		Decide:  chooseEntrances,
@@ -62,6 +64,9 @@ func chooseEntrances(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, 
 		}
 		out[since] = cmp.Or(in.Previous[since], now)
 		out[withdrawnAddresses(m)] = cmp.Or(in.Previous[withdrawnAddresses(m)], in.Previous[entrance])
+		if slices.Contains(in.Fields.Strings(derivedDrained), m) {
+			out[maintenance.DrainedSince(m)] = cmp.Or(in.Previous[maintenance.DrainedSince(m)], now)
+		}
 	}
 	return out, nil
 }
@@ -84,13 +89,21 @@ func deriveEntrances(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields
 	for _, m := range candidates(o, c) {
 		name := m.Key.Name
 		isLeaving := maintenance.Drained(c, name) || maintenance.ShutdownOf(m).ID != 0
-		if !isLeaving && !lacksSitePorts(m) && answers(c, name, chosen.Has(api.Child(maintenance.FieldEntrances, name))) {
+		if !isLeaving && lackedPort(o, m) == 0 && answers(c, name, chosen.Has(api.Child(maintenance.FieldEntrances, name))) {
 			able[name] = publicAddresses(m)
 		}
 	}
 	for name, addresses := range limited(o.Key, able) {
 		fields[api.Child(derivedEntrances, name)] = addressList(addresses)
 	}
+
+	var drained []string
+	for _, m := range c.Objects("Machine") {
+		if maintenance.Drained(c, m.Key.Name) {
+			drained = append(drained, m.Key.Name)
+		}
+	}
+	fields[derivedDrained] = api.List(drained...)
 }
 
 // candidates returns the machines that serve a site, and have the labels for its records.
@@ -118,8 +131,15 @@ func answers(c lifecycle.Cluster, machine string, isEntrance bool) bool {
 	return true
 }
 
-func lacksSitePorts(machine *lifecycle.Object) bool {
-	return machine.Results["inventory"].Outputs.Bool(maintenance.FieldLacksSitePorts)
+// lackedPort returns a port that a site needs and that does not lead to it on a machine, or 0.
+func lackedPort(site, machine *lifecycle.Object) int64 {
+	const httpsPort = 443
+	port := machine.Results["inventory"].Outputs.Int(maintenance.FieldLackedSitePort)
+	hasTLS := Secret(site.Key, site.Fields).Name != "" || site.Fields.Bool(fieldPassthrough)
+	if port == httpsPort && !hasTLS {
+		return 0
+	}
+	return port
 }
 
 // publicAddresses returns those that a person gave a machine, or else those that it has found.

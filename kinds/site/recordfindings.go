@@ -95,10 +95,10 @@ func obstacles(site api.Key, status lifecycle.Outputs) (list []finding.Finding) 
 // withoutPorts reports the machines that are not in the records, since visitors would not reach the sites there.
 func withoutPorts(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
 	for _, m := range candidates(o, s.Cluster) {
-		if lacksSitePorts(m) {
+		if port := lackedPort(o, m); port != 0 {
 			list = append(list, finding.Finding{
 				Code: sitePortsTaken, Severity: finding.Warning, Figures: map[string]string{"machine": m.Key.Name},
-				Sentence: fmt.Sprintf("the DNS records of %s leave out %s, since its port 80 or 443 does not lead to the sites", o.Key, m.Key.Name),
+				Sentence: fmt.Sprintf("the DNS records of %s leave out %s, since its port %d does not lead to the sites", o.Key, m.Key.Name, port),
 				Remedy:   finding.Advise("Stop the program or the pod that has the port, or leave the machine out with dns.require."),
 			})
 		}

@@ -130,10 +130,37 @@ func TestWhichMachinesAreInTheRecords(t *testing.T) {
 
 func TestAMachineWithoutThePortsOfSitesIsLeftOut(t *testing.T) {
 	w := newDNSWorld()
-	w.All[1].Results["inventory"].Outputs[maintenance.FieldLacksSitePorts] = "true"
+	w.All[1].Results["inventory"].Outputs[maintenance.FieldLackedSitePort] = "80"
 	got, found := w.run(t), recordFindings(&lifecycle.Scene{Cluster: w.Cluster}, w.site)
 	if got != "[192.0.2.1]" || len(found) != 1 || found[0].Code != sitePortsTaken {
 		t.Errorf("got %s and %+v, want 192.0.2.1 and %s", got, found, sitePortsTaken)
+	}
+}
+
+func TestOnlyASiteWithHTTPSNeedsPort443(t *testing.T) {
+	w := newDNSWorld()
+	w.All[1].Results["inventory"].Outputs[maintenance.FieldLackedSitePort] = "443"
+	if got := w.run(t); got != "[192.0.2.1 192.0.2.2]" {
+		t.Errorf("got %s, want both", got)
+	}
+	w.site.Fields["spec.tls.secret"] = api.Str("certificate")
+	if got := w.run(t); got != "[192.0.2.1]" {
+		t.Errorf("with HTTPS: %s, want 192.0.2.1", got)
+	}
+}
+
+func TestADrainCountsFromItsOwnStart(t *testing.T) {
+	w := newDNSWorld()
+	w.run(t)
+	w.All[1].Results["inventory"].Outputs[maintenance.FieldLackedSitePort] = "80"
+	w.run(t)
+
+	w.drain(1)
+	w.run(t)
+	began := w.Time
+	w.run(t)
+	if got := w.site.Results[maintenance.StepEntrances].Outputs.Time(maintenance.DrainedSince("b")); !got.Equal(began) {
+		t.Errorf("got %v, want %v", got, began)
 	}
 }
 

@@ -61,7 +61,7 @@ type Facts struct {
 type Entrance struct {
 	Own        []netip.Addr
 	Seen       *netip.Addr
-	LacksPorts *bool
+	LackedPort *int64
 }
 
 // PodPrefix returns the prefix in which the cluster's pods have their addresses.
@@ -103,7 +103,7 @@ func (f *Facts) Probe(context.Context) (host.MachineFacts, error) {
 
 	e := f.Entrance()
 	f.entranceKnown.Store(&e)
-	m.PublicAddresses, m.SeenAddress, m.LacksSitePorts = e.Own, e.Seen, e.LacksPorts
+	m.PublicAddresses, m.SeenAddress, m.LackedSitePort = e.Own, e.Seen, e.LackedPort
 
 	found := f.listDevices()
 	f.devicesKnown.Store(found)

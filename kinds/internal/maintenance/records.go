@@ -16,8 +16,8 @@ const (
 	FieldFoundPublic = "status.loops.inventory.publicAddresses"
 	// FieldSeenAddress is the address at which managers see a machine through a NAT.
 	FieldSeenAddress = "status.loops.inventory.seenAddress"
-	// FieldLacksSitePorts is set for a machine whose port 80 or 443 does not lead to the sites.
-	FieldLacksSitePorts = "status.loops.inventory.lacksSitePorts"
+	// FieldLackedSitePort is the first of a machine's ports 80 and 443 that does not lead to the sites.
+	FieldLackedSitePort = "status.loops.inventory.lackedSitePort"
 
 	// FieldDNSProvider is set for a site that keeps its records.
 	FieldDNSProvider = "spec.dns.provider"
@@ -38,6 +38,9 @@ const (
 
 // Since returns the path of a machine's time of withdrawal, in [FieldWithdrawn] or [FieldCleared].
 func Since(field, machine string) string { return api.Child(field, machine) + ".since" }
+
+// DrainedSince returns the path of the time since when a site knows that a withdrawn machine is drained.
+func DrainedSince(machine string) string { return api.Child(FieldWithdrawn, machine) + ".drained" }
 
 // Until returns the path of the time until which caches may have a machine's records.
 func Until(machine string) string { return api.Child(FieldCleared, machine) + ".until" }
