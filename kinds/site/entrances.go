@@ -23,7 +23,7 @@ const (
 	fieldChosen = groupEntrances + ".since"
 	// derivedEntrances maps the machines that should be entrances to their addresses.
 	derivedEntrances = "entrances"
-	// derivedDrained lists the drained machines.
+	// derivedDrained lists the drained machines that are or were entrances.
 	derivedDrained = "drainedMachines"
 	// derivedKept is set while the steps for records have outputs, so that they drop those after spec.dns was removed.
 	derivedKept = "keptRecords"
@@ -97,12 +97,9 @@ func deriveEntrances(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields
 		fields[api.Child(derivedEntrances, name)] = addressList(addresses)
 	}
 
-	var drained []string
-	for _, m := range c.Objects("Machine") {
-		if maintenance.Drained(c, m.Key.Name) {
-			drained = append(drained, m.Key.Name)
-		}
-	}
+	listed := slices.Concat(chosen.Keys(maintenance.FieldEntrances), chosen.Keys(maintenance.FieldWithdrawn))
+	drained := slices.DeleteFunc(listed, func(name string) bool { return !maintenance.Drained(c, name) })
+	slices.Sort(drained)
 	fields[derivedDrained] = api.List(drained...)
 }
 
