@@ -60,7 +60,8 @@ var fateWords = map[string]string{
 func lossOutcome(st *apiv1.LossStatement) string {
 	text := cmp.Or(fateWords[st.GetFate()], st.GetFate())
 	if st.GetAfterMs() > 0 {
-		text += " after about " + api.FormatDuration(time.Duration(st.GetAfterMs())*time.Millisecond)
+		after := time.Duration(st.GetAfterMs()) * time.Millisecond
+		text += " after about " + api.FormatDuration(max(after.Round(time.Second), time.Second))
 	}
 	if st.GetWhy() != "" {
 		text += ": " + st.GetWhy()
