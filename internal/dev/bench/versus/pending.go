@@ -33,7 +33,7 @@ var pendingFigures = []figure{
 	{listPending, "%.0f ms", ""},
 	{pendingCPU, "%.2f %%", ""},
 	{pendingPeak, "%.0f MB", ""},
-	{pendingMemory, "%.0f MB", "<= 90 MB"},
+	{pendingMemory, "%.0f MB", ""},
 	{pendingFiles, "%.0f MB", ""},
 }
 

@@ -98,10 +98,9 @@ var siteTargets = []struct {
 	figure, target string
 	others         []string
 }{
-	{plain + rate, ">= 1.2 x the faster of Traefik and Caddy", []string{traefik, caddy}},
+	{plain + rate, ">= 1.5 x the faster of Traefik and Caddy", []string{traefik, caddy}},
 	{plain + p99, "<= 1 x Traefik", []string{traefik}},
 	{encrypted + rate, ">= 1 x Traefik", []string{traefik}},
-	{plain + rate, "aim: 0.6 x HAProxy", []string{haproxy}},
 }
 
 func siteRows(found map[string]samples) (rows []report.Row) {

@@ -21,11 +21,13 @@ func TestSiteIsComparedWithTheFasterRival(t *testing.T) {
 	for _, row := range rows[len(rows)-len(siteTargets):] {
 		ratios = append(ratios, row.Ratio)
 	}
-	if want := []string{"1.50", "0.50", "1.20", ""}; !slices.Equal(ratios, want) {
+	if want := []string{"1.50", "0.50", "1.20"}; !slices.Equal(ratios, want) {
 		t.Errorf("got %q, want %q", ratios, want)
 	}
-	if last := rows[len(rows)-1]; !strings.Contains(last.Measured, "HAProxy is not installed") {
-		t.Errorf("without HAProxy: %+v", last)
+
+	rows = siteRows(map[string]samples{site: {plain + rate: {900}}})
+	if last := rows[len(rows)-1]; !strings.Contains(last.Measured, "Traefik is not installed") {
+		t.Errorf("without Traefik: %+v", last)
 	}
 }
 
