@@ -182,6 +182,7 @@ func silentMemberMayHoldASecret(t *testing.T, c *cluster, _ string) {
 
 	check(t, c.lab.Start(t.Context(), 4))
 	until(t, "the member has erased the secret", isConfirmed)
+	c.awaitPhase(t, 4, "m1", "ready") // the secret may be erased before gossip has reported the managers
 }
 
 func memberAttachesDeclaredLoop(t *testing.T, c *cluster, _ string) {
