@@ -106,9 +106,10 @@ lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACH
 ROUNDS := 1000
 STORMS := 1,2,3
 STRESS := 30m
-soak: build ## Run a storm of 20 minutes for each seed of STORMS=1,2,3, stress short leases for STRESS=30m, kill peers and rot disks ROUNDS=1000 times (root)
+soak: build ## Run a storm of 20 minutes for each seed of STORMS=1,2,3 and one with short leases, stress those for STRESS=30m, kill peers and rot disks ROUNDS=1000 times (root)
 	@scripts/packages test
 	go run ./internal/dev/soak/storm -peer $(PROGRAM) -seeds $(STORMS)
+	go run ./internal/dev/soak/storm -peer $(PROGRAM) -seeds 1 -short
 	ROUNDS=$(ROUNDS) STRESS=$(STRESS) go test -count=1 -timeout 0 -v -tags stress,system ./internal/dev/soak
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
