@@ -254,12 +254,18 @@ func TestSyncRecoversAfterItsLastClaimWasNotReported(t *testing.T) {
 	s.until(time.Second, s.writes)
 }
 
-func TestSyncIsTurnedOffWhileTheVolumesOfAPodAreApart(t *testing.T) {
+// withTwoVolumes returns a cluster whose pod has the synchronous volumes db-data and db-log, and their owner.
+func withTwoVolumes(t *testing.T) (synced, owner) {
 	s := synced{scenario: scenarioOf(t, Config{Seed: 1, Peers: 3, Duration: time.Minute, Calm: true, Sync: true})}
 	t.Cleanup(s.pairs.close)
 	o := owner{pairs: s.pairs, volumes: []string{"data", "log"}, onLoss: "wait", size: 1 << 30, sync: true}
 	o.apply(s.machines[0])
 	s.runFor(20 * time.Second)
+	return s, o
+}
+
+func TestSyncIsTurnedOffWhileTheVolumesOfAPodAreApart(t *testing.T) {
+	s, o := withTwoVolumes(t)
 	home := s.awaitSync()
 	s.on(home).Peer().CutPower(0) // so only the other volume continues from its copy
 	home.cutPower()
@@ -275,12 +281,7 @@ func TestSyncIsTurnedOffWhileTheVolumesOfAPodAreApart(t *testing.T) {
 }
 
 func TestSyncNamesTheVolumeWhoseMoveHoldsUpItsGroup(t *testing.T) {
-	s := synced{scenario: scenarioOf(t, Config{Seed: 1, Peers: 3, Duration: time.Minute, Calm: true, Sync: true})}
-	t.Cleanup(s.pairs.close)
-	o := owner{pairs: s.pairs, volumes: []string{"data", "log"}, onLoss: "wait", size: 1 << 30, sync: true}
-	o.apply(s.machines[0])
-	s.runFor(20 * time.Second)
-
+	s, o := withTwoVolumes(t)
 	at := s.awaitSync()
 	log, _ := at.core.See(volume.Key("default", "db-log"))
 	o.request(at, volume.Of(log.Object), volume.Request{Machine: "m9"})
