@@ -330,7 +330,7 @@ type MachineFacts struct {
 	// PublicAddresses are the machine's own public addresses, at most one of each IP family.
 	PublicAddresses []netip.Addr
 	// SeenAddress is the public address at which managers see the machine through a NAT, or invalid if there is none.
-	// It is nil while a peer that has started waits for a manager to tell.
+	// It is nil while that is unknown, after a start of the peer.
 	SeenAddress *netip.Addr
 	// LackedSitePort is the first of the ports 80 and 443 that fails to lead to the sites, or 0. It is nil while that is unknown.
 	LackedSitePort *int64
