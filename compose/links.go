@@ -263,9 +263,11 @@ func haveSameWriters(ctx context.Context, c Cluster, a, b string) (bool, error) 
 		return false, err
 	}
 
-	isLocal := func(role *apiv1.UserRole) bool { return role.GetNamespace() == a || role.GetNamespace() == b }
+	mayDiffer := func(role *apiv1.UserRole) bool { // the peer judges what a pattern covers
+		return role.GetNamespace() == a || role.GetNamespace() == b || strings.HasSuffix(role.GetNamespace(), "*")
+	}
 	for _, user := range all.GetUsers() {
-		if !slices.ContainsFunc(user.GetRoles(), isLocal) {
+		if !slices.ContainsFunc(user.GetRoles(), mayDiffer) {
 			continue
 		}
 		inA, errA := mayChange(ctx, c, user.GetName(), a)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -36,7 +37,11 @@ func (h homelab) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse
 
 func (h homelab) Can(_ context.Context, r *apiv1.CanRequest) (*apiv1.CanResponse, error) {
 	if r.GetUser() != "" {
-		return &apiv1.CanResponse{Allowed: slices.Contains(h.tenants[r.GetUser()], r.GetObjectNamespace())}, nil
+		covers := func(pattern string) bool {
+			matches, _ := path.Match(pattern, r.GetObjectNamespace())
+			return matches
+		}
+		return &apiv1.CanResponse{Allowed: slices.ContainsFunc(h.tenants[r.GetUser()], covers)}, nil
 	}
 	return &apiv1.CanResponse{Allowed: !slices.Contains(h.foreign, r.GetObjectNamespace())}, nil
 }
@@ -131,6 +136,13 @@ func TestAnApplyLinksOnlyProjectsWithTheSameWriters(t *testing.T) {
 
 	h.apply(t, "shop", "{external: true, name: bank_net}", "")
 	h.apply(t, "bank", "{}", "")
+}
+
+func TestAnApplyCountsTheWritersOfAPattern(t *testing.T) {
+	h := homelab{objects: map[api.Key]api.Fields{}, tenants: map[string][]string{"ci": {"shop-pr-*"}}}
+	h.apply(t, "shop-pr-1", externalNetwork, "")
+	wantNote(t, h.apply(t, "shop", externalNetwork, ""), "some user may change only one")
+	h.apply(t, "shop-pr-2", externalNetwork, "shop-pr-1")
 }
 
 func TestAnApplyListsTheNamesThatItSharesAndThoseThatItDoesNot(t *testing.T) {

@@ -344,6 +344,15 @@ func adminOfANamespace(t *testing.T, alice *laptop) {
 	} {
 		refuses(t, carol.run(t, "", line), "carol may not")
 	}
+
+	refuses(t, carol.run(t, "", "user grant dave viewer -n shop*"), "carol may not", "--namespace 'shop*'")
+	alice.works(t, "", "user grant carol admin -n sh*")
+	previews := dave.with(carol.works(t, "", "user token previews --role viewer -n sho*").out)
+	previews.works(t, "", "get pods", "web")
+	refuses(t, previews.run(t, "", "logs pod/web"), "in namespace default, only in sho*")
+	carol.works(t, "", "can previews logs -n shop", "the role viewer in the namespaces sho*")
+	carol.works(t, "", "user remove previews")
+
 	alice.works(t, "", "user remove carol", "carol created the token nightly")
 }
 

@@ -26,7 +26,7 @@ const AdminRole = "admin"
 // Role is a role that a user has. The log does not interpret its name.
 type Role struct {
 	Name string
-	// Namespace is empty if the role is for the whole cluster.
+	// Namespace is empty if the role is for the whole cluster. It may be a pattern, such as shop-*, which the log does not interpret.
 	Namespace string
 }
 

@@ -69,8 +69,9 @@ const delegatedRecords = 2000
 
 // MayChange returns an error unless the caller may make a change of a user. old is that user, if there is one.
 //
-// The admin of a namespace grants and revokes roles in it, and creates and removes tokens for it. Only the cluster's admins decide
-// about people and their keys, since a key can act with all the roles of its user.
+// The admin of a namespace grants and revokes roles in it, and creates and removes tokens for it. The admin of a pattern does so for
+// the names and patterns within it. Only the cluster's admins decide about people and their keys, since a key can act with all the
+// roles of its user.
 func (c Caller) MayChange(old identity.User, change identity.UserChange) *api.Error {
 	roles := slices.Concat(change.AddRoles, change.DropRoles)
 	if change.Remove {

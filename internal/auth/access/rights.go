@@ -68,6 +68,11 @@ func CheckRole(r identity.Role) error {
 		return nil
 	case r.Name == privileged:
 		return api.Errorf(api.Invalid, "the role privileged equals root on the machines, so no namespace can limit it; leave out --namespace")
+	case IsPattern(r.Namespace):
+		return nil
+	case strings.Contains(r.Namespace, wildcard):
+		return api.Errorf(api.Invalid, "namespace: %q is not a pattern: write the first 1 to 62 characters of a name and then one *, "+
+			"as in 'shop-*'; for the whole cluster, leave out --namespace", r.Namespace)
 	}
 
 	if err := api.CheckName(r.Namespace); err != nil {
@@ -82,7 +87,7 @@ const AnyNamespace = "*"
 // Need is a right in a place.
 type Need struct {
 	Right Right
-	// Namespace is a name, AnyNamespace, or empty for the whole cluster.
+	// Namespace is a name, AnyNamespace, or empty for the whole cluster. For the right Grant, it may also be a pattern.
 	Namespace string
 	// Because says why the right is needed, if that is not obvious.
 	Because string
@@ -96,6 +101,7 @@ func NeedFor(right Right, key api.Key) Need {
 		return Need{Right: right, Namespace: key.Namespace}
 	case right == Change && namespace.Of(key) != "":
 		return Need{Right: Privileged, Because: "the limits of a namespace belong to the whole cluster"}
+	case namespace.Of(key) == AnyNamespace: // like a key in that namespace, it takes the whole cluster
 	case (right == Read || right == Audit) && namespace.Of(key) != "":
 		return Need{Right: right, Namespace: key.Name}
 	case right == Read: // every user sees the objects outside of namespaces, and lists are filtered
@@ -111,8 +117,7 @@ func NeedFor(right Right, key api.Key) Need {
 // Holder returns the role by which a user meets a need.
 func (n Need) Holder(user identity.User) (identity.Role, bool) {
 	for _, role := range user.Roles {
-		here := role.Namespace == "" || role.Namespace == n.Namespace || n.Namespace == AnyNamespace
-		if here && slices.Contains(rights[n.Right].roles, role.Name) {
+		if n.isWithin(role) && slices.Contains(rights[n.Right].roles, role.Name) {
 			return role, true
 		}
 	}
@@ -129,6 +134,10 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 		place, flag = " in the whole cluster", ""
 	case n.Namespace == AnyNamespace:
 		place, flag = " in any namespace", " --namespace NAME"
+	case IsPattern(n.Namespace) && n.Right == Grant:
+		place, flag = " in the namespaces "+n.Namespace, " --namespace '"+n.Namespace+"'"
+	case strings.Contains(n.Namespace, wildcard):
+		return api.Errorf(api.Forbidden, "%q is not a namespace, and only a role takes a pattern; name one namespace", n.Namespace)
 	}
 
 	text := fmt.Sprintf("%s may not %s%s", user.Name, rights[n.Right].permits, place)
@@ -138,7 +147,11 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 	if own := namespacesWith(n.Right, user); n.Namespace != "" && len(own) > 0 {
 		text += ", only in " + strings.Join(own, ", ")
 		if n.Namespace == api.DefaultNamespace { // the command may have named none
-			text += " (name one with -n " + own[0] + ", or as in " + own[0] + "/NAME; a spec takes namespace:)"
+			example := own[0]
+			if IsPattern(example) {
+				example = "NAMESPACE"
+			}
+			text += " (name one with -n " + example + ", or as in " + example + "/NAME; a spec takes namespace:)"
 		}
 	}
 
@@ -156,7 +169,7 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 	return api.Errorf(api.Forbidden, "%s. %s %s", text, n.granters(all), remedy)
 }
 
-// namespacesWith returns the namespaces in which a user has a right.
+// namespacesWith returns the namespaces and patterns in which a user has a right.
 func namespacesWith(right Right, user identity.User) (list []string) {
 	for _, role := range user.Roles {
 		if slices.Contains(rights[right].roles, role.Name) {

@@ -139,8 +139,11 @@ func withDrops(c identity.UserChange, keys []string, old identity.User) (identit
 }
 
 func placeOf(role identity.Role) string {
-	if role.Namespace == "" {
+	switch {
+	case role.Namespace == "":
 		return "the whole cluster"
+	case access.IsPattern(role.Namespace):
+		return "the namespaces " + role.Namespace
 	}
 	return "namespace " + role.Namespace
 }

@@ -6,7 +6,8 @@ const rolesHelp = `The roles are:
   admin       also grants roles; for the whole cluster, it may do everything
   privileged  lets an operator do things that equal root on a machine
 
-A role is for the whole cluster, unless --namespace limits it.`
+A role is for the whole cluster, unless --namespace limits it. A pattern such as 'shop-*' covers
+every namespace that begins with shop-, also a later one. No pattern covers the namespace default.`
 
 const grantHelp = `Beside the cases in docs/guide/security.md#allow-what-equals-root, it takes the role privileged to:
   - mount or snapshot a volume of a privileged workload, or add its secret to a spec;

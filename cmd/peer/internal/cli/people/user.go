@@ -72,7 +72,8 @@ func (f *roleFlags) add(cmd *cobra.Command) {
 }
 
 func (f *roleFlags) addNamespace(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVarP(&f.namespaces, "namespace", "n", nil, "limit the role to the namespace of this `NAME`; may be repeated")
+	cmd.Flags().StringSliceVarP(&f.namespaces, "namespace", "n", nil,
+		"limit the role to the namespace of this `NAME`, or to a pattern such as 'shop-*'; may be repeated")
 }
 
 // list returns each role in each namespace.
@@ -255,7 +256,7 @@ func userTokenCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token NAME --role ROLE", Short: "Create a token for a program, such as CI",
 		Long:    tokenHelp,
-		Example: "  peer user token ci --role operator --namespace shop --ttl 30d",
+		Example: "  peer user token ci --role operator --namespace shop --ttl 30d\n  peer user token previews --role operator -n 'shop-pr-*'",
 		Args:    command.ExactArgs(1, "one token"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			req := &apiv1.ChangeUserRequest{Name: args[0], Create: true, TtlMs: ttl.Milliseconds()}
@@ -301,10 +302,11 @@ func createToken(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserReq
 	return nil
 }
 
-// onlyNamespace returns the namespace that all roles are limited to, or "". There is at least one role.
+// onlyNamespace returns the namespace that all roles are limited to, or "". A pattern is not one namespace. There is at least one role.
 func onlyNamespace(roles []*apiv1.UserRole) string {
 	first := roles[0].GetNamespace()
-	if slices.ContainsFunc(roles, func(r *apiv1.UserRole) bool { return r.GetNamespace() != first }) {
+	differs := func(r *apiv1.UserRole) bool { return r.GetNamespace() != first }
+	if strings.HasSuffix(first, "*") || slices.ContainsFunc(roles, differs) {
 		return ""
 	}
 	return first
