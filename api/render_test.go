@@ -55,6 +55,8 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.CPU(rapid.Int64Range(10, 1<<40).Draw(t, "cpu"))
 	case api.TypeBytes:
 		return api.Bytes(rapid.Int64Range(4<<20, 1<<50).Draw(t, "bytes"))
+	case api.TypeTime:
+		return api.Time(time.Unix(rapid.Int64Range(0, 1<<32).Draw(t, "time"), 0))
 	case api.TypeDuration:
 		return api.Duration(1e6 * drawMillis(t))
 	case api.TypeStrings:

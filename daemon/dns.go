@@ -31,8 +31,8 @@ func (d *Daemon) buildNames(context.Context) error {
 			Address: netip.AddrPortFrom(netstack.MachineAddress(d.facts.Own), dnsPort), Cluster: d.facts.Cluster, NAT64: clat.DefaultPrefix,
 			Resolvers: append([]string{filepath.Join(d.cfg.Data, resolvers)}, dns.MachineFiles()...), API: d.cfg.Socket,
 		},
-		ListenPort: claims.NamesPort,
-		Socket:     socket, Directory: d.follower.Directory(), Loaded: d.follower.Loaded(), PodNamespace: d.network.NamespacePath, Log: log,
+		ListenPort: claims.NamesPort, OpenFence: d.follower.OpenFence,
+		Socket: socket, Directory: d.follower.Directory(), Loaded: d.follower.Loaded(), PodNamespace: d.network.NamespacePath, Log: log,
 	})
 	return err
 }

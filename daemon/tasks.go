@@ -157,6 +157,7 @@ func (d *Daemon) apiTasks() []Task {
 		named("advice", d.advisor.Run),
 		named("updates", func(ctx context.Context) error { return d.updater.Run(ctx, d.core.Turned) }),
 		named("one-off commands", func(ctx context.Context) error { return server.SweepOneOffs(ctx, d.api) }),
+		named("forks", func(ctx context.Context) error { return server.ExpireForks(ctx, d.api) }),
 		named("trials", func(ctx context.Context) error { return d.trials.Run(ctx, d.core.Turned) }),
 		named("metrics", d.metrics.Run),
 		named("upgrade", d.runUpgrader),

@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 )
@@ -96,6 +97,8 @@ type Edit struct {
 	Undo bool
 	// Restores is the number of the revision whose spec a rollback writes again, or 0.
 	Restores uint64
+	// FirstData is the data with which the edit creates a volume. By default, the volume is empty, and the core chooses its machine.
+	FirstData volume.Request `json:",omitzero"`
 }
 
 // Ready holds the effects of a turn.

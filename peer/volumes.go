@@ -126,6 +126,7 @@ func (w *writes) declare(edits []Edit, list []declaration) ([]Edit, *api.Error) 
 		case now != nil && now[volume.FieldOwner] != d.Fields[volume.FieldOwner]:
 			return nil, api.Errorf(api.AlreadyExists, "%s declares %s, which exists and is not its own; rename it in spec.volumes, or mount it with volume: %s", d.user.Key, d.Key, d.Key.Name)
 		case i >= 0:
+			e.FirstData = edits[i].FirstData
 			edits[i] = e
 		case !maps.Equal(now, then):
 			edits = append(edits, e)
@@ -144,6 +145,9 @@ func (w *writes) ownerOf(key api.Key) string {
 
 // firstHome returns the request that gives a new volume its data.
 func (w *writes) firstHome(e Edit, list []declaration, created map[api.Key]*lifecycle.Object) string {
+	if e.FirstData.From != "" {
+		return volume.State{}.Ask(e.FirstData)
+	}
 	if old := w.c.engine.Known(crdt.Ref(e.Key)); e.Undo && old != nil {
 		return volume.State{}.Ask(volume.Of(old).Revive())
 	}

@@ -9,8 +9,15 @@ import (
 // LabelHostname is a label that every machine has. Its value is the machine's name, unless the machine sets another.
 const LabelHostname = "node.hostname"
 
+// LabelFence is a label that every machine has, with the value true. Peers that know no forks don't see it, so they neither place nor
+// admit a pod that requires it.
+const LabelFence = "node.fence"
+
 // Label returns the value of one of the machine's labels.
 func (m Machine) Label(name string) (value string, ok bool) {
+	if name == LabelFence {
+		return "true", true
+	}
 	value, ok = m.Labels[name]
 	if !ok && name == LabelHostname {
 		return m.Name, true

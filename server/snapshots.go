@@ -11,6 +11,10 @@ import (
 // TakeSnapshot takes a snapshot of a volume whose home is this machine, or says what that would cost.
 func (s *Server) TakeSnapshot(ctx context.Context, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error) {
 	key := wire.KeyOf(req.GetKey())
+	if req.GetFork() != "" {
+		out, err := s.copyForFork(ctx, key, req)
+		return out, wire.Error(err)
+	}
 	if req.GetTag() != "" {
 		kept, err := volumes.TakeSnapshot(ctx, s.cfg.Volumes, key, req.GetTag())
 		return &apiv1.VolumeSnapshot{Name: kept.Name, TimeMs: kept.Time.UnixMilli()}, wire.Error(err)

@@ -138,6 +138,13 @@ func withoutLinks(dir string, f func() error) error {
 
 // Restore sets the data of a backup aside for a volume, and returns its name.
 func (s *Store) Restore(ctx context.Context, v host.Volume, repo restic.Repository, snapshot restic.Snapshot) (string, error) {
+	return s.restore(ctx, v, repo, snapshot, func(d *record.Data) { d.Role, d.Time = record.Aside, snapshot.Time })
+}
+
+// restore is like Restore. mark gives the complete data its role.
+func (s *Store) restore(
+	ctx context.Context, v host.Volume, repo restic.Repository, snapshot restic.Snapshot, mark func(*record.Data),
+) (string, error) {
 	n := s.name(v.Key)
 	if err := n.receiving.take(ctx); err != nil {
 		return "", err
@@ -159,8 +166,7 @@ func (s *Store) Restore(ctx context.Context, v host.Volume, repo restic.Reposito
 		return "", errors.Join(err, n.discard(d.Name, func(*record.Data) bool { return true }))
 	}
 	return d.Name, n.update(0, func(r *record.Record) error {
-		d = r.Named(d.Name)
-		d.Role, d.Time = record.Aside, snapshot.Time
+		mark(r.Named(d.Name))
 		return nil
 	})
 }

@@ -89,7 +89,13 @@ func TakeSnapshot(ctx context.Context, s *Store, key api.Key, tag string) (recor
 	if err := n.tidy(0, s.Known(ctx, key)); err != nil { // so a series of updates keeps at most one snapshot too many
 		return record.Data{}, err
 	}
-	kept, size, err := n.addBeside(n.disk(home), v.Size)
+	return s.keepInstant(ctx, v, home, v, tag)
+}
+
+// keepInstant copies the home of v to a new snapshot of the volume owner. The caller holds receiving for both names.
+func (s *Store) keepInstant(ctx context.Context, v host.Volume, home *record.Data, owner host.Volume, tag string) (record.Data, error) {
+	source, n := s.name(v.Key), s.name(owner.Key)
+	kept, size, err := n.addBeside(source.disk(home), v.Size)
 	if err != nil {
 		return record.Data{}, err
 	}
@@ -97,7 +103,7 @@ func TakeSnapshot(ctx context.Context, s *Store, key api.Key, tag string) (recor
 	k := n.disk(kept)
 	guarded, done := k.whileRoom(ctx)
 	var at time.Time
-	err = n.whileMounted(n.disk(home), func() (err error) {
+	err = source.whileMounted(source.disk(home), func() (err error) {
 		at, err = s.copyInstant(guarded, v, home, k, size)
 		return err
 	})
@@ -120,7 +126,7 @@ func TakeSnapshot(ctx context.Context, s *Store, key api.Key, tag string) (recor
 	}
 	err = n.update(0, func(r *record.Record) error {
 		kept = r.Named(kept.Name)
-		kept.MarkSnapshot(v, tag, at, bytes)
+		kept.MarkSnapshot(owner, tag, at, bytes)
 		return nil
 	})
 	return *kept, err
@@ -199,9 +205,11 @@ func (k Known) isSurplus(r *record.Record, d *record.Data) bool {
 // keepsSnapshot returns how long a snapshot is kept, or 0 if a restore waits for it, or if the log can't tell.
 func (k Known) keepsSnapshot(d *record.Data) time.Duration {
 	switch {
-	case k.Live == nil && k.Deleted == "":
-		return 0
 	case k.Live != nil && (k.Live.Request.From == d.From() || k.Live.Request.From == d.Name):
+		return 0
+	case d.Volume == "": // it is for a fork, whose other volumes may still be copied
+		return volume.Kept
+	case k.Live == nil && k.Deleted == "":
 		return 0
 	case d.Volume == k.Deleted:
 		return volume.Kept

@@ -38,6 +38,8 @@ type Known struct {
 	Surplus bool
 	// Restores names the restores that the cluster has been through, separated by spaces.
 	Restores string
+	// Disposable has the IDs of the volumes of forks that have had the name, separated by spaces.
+	Disposable string
 }
 
 // deleted is shown as the role of a deleted volume's data.
@@ -67,7 +69,10 @@ const surplusKept = 10 * time.Minute
 // keeps returns how long data is kept, or 0 if there is no limit.
 func (k Known) keeps(d *record.Data) time.Duration {
 	switch {
-	case len(d.Users) > 0 || d.Role == record.Aside:
+	case len(d.Users) > 0:
+	case k.isDisposed(d):
+		return surplusKept
+	case d.Role == record.Aside:
 	case d.Role == record.Snapshot:
 		return k.keepsSnapshot(d)
 	case d.Role == record.Partial && (k.Live == nil || d.Volume != k.Live.ID):
@@ -78,6 +83,12 @@ func (k Known) keeps(d *record.Data) time.Duration {
 		return surplusKept
 	}
 	return 0
+}
+
+// isDisposed reports whether data is that of a fork's volume that is deleted, or has gone on without it.
+func (k Known) isDisposed(d *record.Data) bool {
+	isLive := k.Live != nil && d.Volume == k.Live.ID
+	return slices.Contains(strings.Fields(k.Disposable), d.Volume) && (!isLive || d.Role == record.Aside)
 }
 
 // isSpare reports whether the live volume does without a copy. One from before sync was turned on or off stays until it is replaced.

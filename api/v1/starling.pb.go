@@ -80,6 +80,55 @@ func (EditKind) EnumDescriptor() ([]byte, []int) {
 	return file_starling_proto_rawDescGZIP(), []int{0}
 }
 
+type ForkData int32
+
+const (
+	ForkData_FORK_DATA_SNAPSHOTS ForkData = 0
+	ForkData_FORK_DATA_BACKUPS   ForkData = 1
+	ForkData_FORK_DATA_EMPTY     ForkData = 2
+)
+
+// Enum value maps for ForkData.
+var (
+	ForkData_name = map[int32]string{
+		0: "FORK_DATA_SNAPSHOTS",
+		1: "FORK_DATA_BACKUPS",
+		2: "FORK_DATA_EMPTY",
+	}
+	ForkData_value = map[string]int32{
+		"FORK_DATA_SNAPSHOTS": 0,
+		"FORK_DATA_BACKUPS":   1,
+		"FORK_DATA_EMPTY":     2,
+	}
+)
+
+func (x ForkData) Enum() *ForkData {
+	p := new(ForkData)
+	*p = x
+	return p
+}
+
+func (x ForkData) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ForkData) Descriptor() protoreflect.EnumDescriptor {
+	return file_starling_proto_enumTypes[1].Descriptor()
+}
+
+func (ForkData) Type() protoreflect.EnumType {
+	return &file_starling_proto_enumTypes[1]
+}
+
+func (x ForkData) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ForkData.Descriptor instead.
+func (ForkData) EnumDescriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{1}
+}
+
 type Key struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
@@ -9757,9 +9806,13 @@ func (x *VolumeData) GetSyncPercent() int64 {
 }
 
 type TakeSnapshotRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Tag           string                 `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"` // identifies the snapshot; empty: take none
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Tag   string                 `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"`   // identifies the snapshot; empty: take none
+	Fork  string                 `protobuf:"bytes,3,opt,name=fork,proto3" json:"fork,omitempty"` // the data is for the volume of the same name in this namespace
+	// Only with fork: the data is that of the last backup, or of the last one before a time.
+	FromBackup    bool  `protobuf:"varint,4,opt,name=from_backup,json=fromBackup,proto3" json:"from_backup,omitempty"`
+	BeforeMs      int64 `protobuf:"varint,5,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9808,6 +9861,260 @@ func (x *TakeSnapshotRequest) GetTag() string {
 	return ""
 }
 
+func (x *TakeSnapshotRequest) GetFork() string {
+	if x != nil {
+		return x.Fork
+	}
+	return ""
+}
+
+func (x *TakeSnapshotRequest) GetFromBackup() bool {
+	if x != nil {
+		return x.FromBackup
+	}
+	return false
+}
+
+func (x *TakeSnapshotRequest) GetBeforeMs() int64 {
+	if x != nil {
+		return x.BeforeMs
+	}
+	return 0
+}
+
+// A fork that exists keeps its specs and data, and the settings that the request lacks.
+type ForkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	PlanOnly      bool                   `protobuf:"varint,4,opt,name=plan_only,json=planOnly,proto3" json:"plan_only,omitempty"`
+	Data          ForkData               `protobuf:"varint,5,opt,name=data,proto3,enum=starling.v1.ForkData" json:"data,omitempty"`
+	BeforeMs      int64                  `protobuf:"varint,6,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"` // backups are the last ones before this time; 0: the last ones
+	Refresh       bool                   `protobuf:"varint,7,opt,name=refresh,proto3" json:"refresh,omitempty"`                   // replace the data of a fork that exists
+	Lift          bool                   `protobuf:"varint,8,opt,name=lift,proto3" json:"lift,omitempty"`                         // make the fork an ordinary project; only name and author count
+	Hosts         []string               `protobuf:"bytes,9,rep,name=hosts,proto3" json:"hosts,omitempty"`                        // HOST or SOURCE-HOST=HOST; "none" removes all
+	Allow         []string               `protobuf:"bytes,10,rep,name=allow,proto3" json:"allow,omitempty"`                       // further destinations; "none" removes those before it
+	Public        *bool                  `protobuf:"varint,11,opt,name=public,proto3,oneof" json:"public,omitempty"`
+	LifetimeMs    *int64                 `protobuf:"varint,12,opt,name=lifetime_ms,json=lifetimeMs,proto3,oneof" json:"lifetime_ms,omitempty"` // 0: it has no end
+	SleepMs       *int64                 `protobuf:"varint,13,opt,name=sleep_ms,json=sleepMs,proto3,oneof" json:"sleep_ms,omitempty"`          // 0: never; by default 15 minutes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForkRequest) Reset() {
+	*x = ForkRequest{}
+	mi := &file_starling_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForkRequest) ProtoMessage() {}
+
+func (x *ForkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForkRequest.ProtoReflect.Descriptor instead.
+func (*ForkRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{128}
+}
+
+func (x *ForkRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ForkRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ForkRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *ForkRequest) GetPlanOnly() bool {
+	if x != nil {
+		return x.PlanOnly
+	}
+	return false
+}
+
+func (x *ForkRequest) GetData() ForkData {
+	if x != nil {
+		return x.Data
+	}
+	return ForkData_FORK_DATA_SNAPSHOTS
+}
+
+func (x *ForkRequest) GetBeforeMs() int64 {
+	if x != nil {
+		return x.BeforeMs
+	}
+	return 0
+}
+
+func (x *ForkRequest) GetRefresh() bool {
+	if x != nil {
+		return x.Refresh
+	}
+	return false
+}
+
+func (x *ForkRequest) GetLift() bool {
+	if x != nil {
+		return x.Lift
+	}
+	return false
+}
+
+func (x *ForkRequest) GetHosts() []string {
+	if x != nil {
+		return x.Hosts
+	}
+	return nil
+}
+
+func (x *ForkRequest) GetAllow() []string {
+	if x != nil {
+		return x.Allow
+	}
+	return nil
+}
+
+func (x *ForkRequest) GetPublic() bool {
+	if x != nil && x.Public != nil {
+		return *x.Public
+	}
+	return false
+}
+
+func (x *ForkRequest) GetLifetimeMs() int64 {
+	if x != nil && x.LifetimeMs != nil {
+		return *x.LifetimeMs
+	}
+	return 0
+}
+
+func (x *ForkRequest) GetSleepMs() int64 {
+	if x != nil && x.SleepMs != nil {
+		return *x.SleepMs
+	}
+	return 0
+}
+
+type ForkResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Existed       bool                   `protobuf:"varint,1,opt,name=existed,proto3" json:"existed,omitempty"`
+	Objects       []*Key                 `protobuf:"bytes,2,rep,name=objects,proto3" json:"objects,omitempty"`                                                                             // that it gets from the source
+	Volumes       []*VolumeSnapshot      `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`                                                                             // the data that it gets, by the source's volumes; time_ms is that of a backup
+	Notes         []string               `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`                                                                                 // how it differs from the source
+	Settings      map[string]string      `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the fields of its Namespace below lifecycle.fork
+	Applied       *ApplyResponse         `protobuf:"bytes,6,opt,name=applied,proto3" json:"applied,omitempty"`                                                                             // empty in a plan
+	Password      string                 `protobuf:"bytes,7,opt,name=password,proto3" json:"password,omitempty"`                                                                           // of its sites; a token gets none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForkResponse) Reset() {
+	*x = ForkResponse{}
+	mi := &file_starling_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForkResponse) ProtoMessage() {}
+
+func (x *ForkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForkResponse.ProtoReflect.Descriptor instead.
+func (*ForkResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *ForkResponse) GetExisted() bool {
+	if x != nil {
+		return x.Existed
+	}
+	return false
+}
+
+func (x *ForkResponse) GetObjects() []*Key {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *ForkResponse) GetVolumes() []*VolumeSnapshot {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+func (x *ForkResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *ForkResponse) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *ForkResponse) GetApplied() *ApplyResponse {
+	if x != nil {
+		return x.Applied
+	}
+	return nil
+}
+
+func (x *ForkResponse) GetPassword() string {
+	if x != nil {
+		return x.Password
+	}
+	return ""
+}
+
 type VolumeSnapshot struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Key     *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -9827,7 +10134,7 @@ type VolumeSnapshot struct {
 
 func (x *VolumeSnapshot) Reset() {
 	*x = VolumeSnapshot{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9839,7 +10146,7 @@ func (x *VolumeSnapshot) String() string {
 func (*VolumeSnapshot) ProtoMessage() {}
 
 func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9852,7 +10159,7 @@ func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
 func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *VolumeSnapshot) GetKey() *Key {
@@ -9933,7 +10240,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9945,7 +10252,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9958,7 +10265,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 type BackupsRequest struct {
@@ -9974,7 +10281,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9986,7 +10293,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9999,7 +10306,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{130}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10047,7 +10354,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10059,7 +10366,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10072,7 +10379,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{131}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -10100,7 +10407,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10112,7 +10419,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10125,7 +10432,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -10159,7 +10466,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10171,7 +10478,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10184,7 +10491,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *UserRole) GetRole() string {
@@ -10212,7 +10519,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10224,7 +10531,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10237,7 +10544,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -10278,7 +10585,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10290,7 +10597,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10303,7 +10610,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -10381,7 +10688,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10393,7 +10700,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10406,7 +10713,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -10453,7 +10760,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10465,7 +10772,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10478,7 +10785,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *UserInfo) GetName() string {
@@ -10545,7 +10852,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10557,7 +10864,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10570,7 +10877,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 type UsersResponse struct {
@@ -10584,7 +10891,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10596,7 +10903,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10609,7 +10916,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -10647,7 +10954,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10659,7 +10966,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10672,7 +10979,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -10721,7 +11028,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10733,7 +11040,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10746,7 +11053,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -10779,7 +11086,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10791,7 +11098,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10804,7 +11111,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -10822,7 +11129,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10834,7 +11141,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10847,7 +11154,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 type WakePodRequest struct {
@@ -10860,7 +11167,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10872,7 +11179,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10885,7 +11192,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -10910,7 +11217,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10922,7 +11229,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10935,7 +11242,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -11820,10 +12127,44 @@ const file_starling_proto_rawDesc = "" +
 	"\ato_send\x18\f \x01(\x03R\x06toSend\x12\x16\n" +
 	"\x06before\x18\r \x01(\tR\x06before\x12\x12\n" +
 	"\x04sync\x18\x0e \x01(\tR\x04sync\x12!\n" +
-	"\fsync_percent\x18\x0f \x01(\x03R\vsyncPercent\"K\n" +
+	"\fsync_percent\x18\x0f \x01(\x03R\vsyncPercent\"\x9d\x01\n" +
 	"\x13TakeSnapshotRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
-	"\x03tag\x18\x02 \x01(\tR\x03tag\"\x85\x02\n" +
+	"\x03tag\x18\x02 \x01(\tR\x03tag\x12\x12\n" +
+	"\x04fork\x18\x03 \x01(\tR\x04fork\x12\x1f\n" +
+	"\vfrom_backup\x18\x04 \x01(\bR\n" +
+	"fromBackup\x12\x1b\n" +
+	"\tbefore_ms\x18\x05 \x01(\x03R\bbeforeMs\"\x9b\x03\n" +
+	"\vForkRequest\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\x12\x1b\n" +
+	"\tplan_only\x18\x04 \x01(\bR\bplanOnly\x12)\n" +
+	"\x04data\x18\x05 \x01(\x0e2\x15.starling.v1.ForkDataR\x04data\x12\x1b\n" +
+	"\tbefore_ms\x18\x06 \x01(\x03R\bbeforeMs\x12\x18\n" +
+	"\arefresh\x18\a \x01(\bR\arefresh\x12\x12\n" +
+	"\x04lift\x18\b \x01(\bR\x04lift\x12\x14\n" +
+	"\x05hosts\x18\t \x03(\tR\x05hosts\x12\x14\n" +
+	"\x05allow\x18\n" +
+	" \x03(\tR\x05allow\x12\x1b\n" +
+	"\x06public\x18\v \x01(\bH\x00R\x06public\x88\x01\x01\x12$\n" +
+	"\vlifetime_ms\x18\f \x01(\x03H\x01R\n" +
+	"lifetimeMs\x88\x01\x01\x12\x1e\n" +
+	"\bsleep_ms\x18\r \x01(\x03H\x02R\asleepMs\x88\x01\x01B\t\n" +
+	"\a_publicB\x0e\n" +
+	"\f_lifetime_msB\v\n" +
+	"\t_sleep_ms\"\xf5\x02\n" +
+	"\fForkResponse\x12\x18\n" +
+	"\aexisted\x18\x01 \x01(\bR\aexisted\x12*\n" +
+	"\aobjects\x18\x02 \x03(\v2\x10.starling.v1.KeyR\aobjects\x125\n" +
+	"\avolumes\x18\x03 \x03(\v2\x1b.starling.v1.VolumeSnapshotR\avolumes\x12\x14\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notes\x12C\n" +
+	"\bsettings\x18\x05 \x03(\v2'.starling.v1.ForkResponse.SettingsEntryR\bsettings\x124\n" +
+	"\aapplied\x18\x06 \x01(\v2\x1a.starling.v1.ApplyResponseR\aapplied\x12\x1a\n" +
+	"\bpassword\x18\a \x01(\tR\bpassword\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
 	"\x0eVolumeSnapshot\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
@@ -11917,7 +12258,11 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xd1 \n" +
+	"\x10EDIT_KIND_SWITCH\x10\x04*O\n" +
+	"\bForkData\x12\x17\n" +
+	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
+	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\x8e!\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -11980,7 +12325,8 @@ const file_starling_proto_rawDesc = "" +
 	"\fImportVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
 	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12H\n" +
 	"\vDiscardData\x12\x17.starling.v1.VolumeData\x1a .starling.v1.DiscardDataResponse\x12M\n" +
-	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12>\n" +
+	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12;\n" +
+	"\x04Fork\x12\x18.starling.v1.ForkRequest\x1a\x19.starling.v1.ForkResponse\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
 
 var (
@@ -11995,455 +12341,466 @@ func file_starling_proto_rawDescGZIP() []byte {
 	return file_starling_proto_rawDescData
 }
 
-var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 162)
+var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
-	(*Key)(nil),                      // 1: starling.v1.Key
-	(*View)(nil),                     // 2: starling.v1.View
-	(*Edit)(nil),                     // 3: starling.v1.Edit
-	(*SwitchTo)(nil),                 // 4: starling.v1.SwitchTo
-	(*ApplyRequest)(nil),             // 5: starling.v1.ApplyRequest
-	(*Outcome)(nil),                  // 6: starling.v1.Outcome
-	(*ApplyResponse)(nil),            // 7: starling.v1.ApplyResponse
-	(*PlanStep)(nil),                 // 8: starling.v1.PlanStep
-	(*FieldDiff)(nil),                // 9: starling.v1.FieldDiff
-	(*ObjectPlan)(nil),               // 10: starling.v1.ObjectPlan
-	(*PlanResponse)(nil),             // 11: starling.v1.PlanResponse
-	(*AnalyzeRequest)(nil),           // 12: starling.v1.AnalyzeRequest
-	(*StepTiming)(nil),               // 13: starling.v1.StepTiming
-	(*LoopChurn)(nil),                // 14: starling.v1.LoopChurn
-	(*AnalyzeResponse)(nil),          // 15: starling.v1.AnalyzeResponse
-	(*PlanLossRequest)(nil),          // 16: starling.v1.PlanLossRequest
-	(*PlanLossResponse)(nil),         // 17: starling.v1.PlanLossResponse
-	(*Loss)(nil),                     // 18: starling.v1.Loss
-	(*LossStatement)(nil),            // 19: starling.v1.LossStatement
-	(*RollbackRequest)(nil),          // 20: starling.v1.RollbackRequest
-	(*FailRevisionRequest)(nil),      // 21: starling.v1.FailRevisionRequest
-	(*FailRevisionResponse)(nil),     // 22: starling.v1.FailRevisionResponse
-	(*UpdateRequest)(nil),            // 23: starling.v1.UpdateRequest
-	(*RollbackWithDataRequest)(nil),  // 24: starling.v1.RollbackWithDataRequest
-	(*RollbackWithDataResponse)(nil), // 25: starling.v1.RollbackWithDataResponse
-	(*GetRequest)(nil),               // 26: starling.v1.GetRequest
-	(*Object)(nil),                   // 27: starling.v1.Object
-	(*Conflict)(nil),                 // 28: starling.v1.Conflict
-	(*GetResponse)(nil),              // 29: starling.v1.GetResponse
-	(*StepStatus)(nil),               // 30: starling.v1.StepStatus
-	(*ObjectState)(nil),              // 31: starling.v1.ObjectState
-	(*StatusRequest)(nil),            // 32: starling.v1.StatusRequest
-	(*StatusResponse)(nil),           // 33: starling.v1.StatusResponse
-	(*Traffic)(nil),                  // 34: starling.v1.Traffic
-	(*TrafficFigures)(nil),           // 35: starling.v1.TrafficFigures
-	(*WhyRequest)(nil),               // 36: starling.v1.WhyRequest
-	(*WhyLink)(nil),                  // 37: starling.v1.WhyLink
-	(*WhyResponse)(nil),              // 38: starling.v1.WhyResponse
-	(*Fault)(nil),                    // 39: starling.v1.Fault
-	(*TunnelsRequest)(nil),           // 40: starling.v1.TunnelsRequest
-	(*TunnelsResponse)(nil),          // 41: starling.v1.TunnelsResponse
-	(*Tunnel)(nil),                   // 42: starling.v1.Tunnel
-	(*RoundTripsRequest)(nil),        // 43: starling.v1.RoundTripsRequest
-	(*RoundTripsResponse)(nil),       // 44: starling.v1.RoundTripsResponse
-	(*RoundTrip)(nil),                // 45: starling.v1.RoundTrip
-	(*HistoryRequest)(nil),           // 46: starling.v1.HistoryRequest
-	(*HistoryEntry)(nil),             // 47: starling.v1.HistoryEntry
-	(*HistoryResponse)(nil),          // 48: starling.v1.HistoryResponse
-	(*Revision)(nil),                 // 49: starling.v1.Revision
-	(*EventsRequest)(nil),            // 50: starling.v1.EventsRequest
-	(*Event)(nil),                    // 51: starling.v1.Event
-	(*WatchRequest)(nil),             // 52: starling.v1.WatchRequest
-	(*OverviewRequest)(nil),          // 53: starling.v1.OverviewRequest
-	(*OverviewResponse)(nil),         // 54: starling.v1.OverviewResponse
-	(*Summary)(nil),                  // 55: starling.v1.Summary
-	(*PodGroup)(nil),                 // 56: starling.v1.PodGroup
-	(*GroupedPod)(nil),               // 57: starling.v1.GroupedPod
-	(*Problem)(nil),                  // 58: starling.v1.Problem
-	(*LogsRequest)(nil),              // 59: starling.v1.LogsRequest
-	(*LogLine)(nil),                  // 60: starling.v1.LogLine
-	(*ExecInput)(nil),                // 61: starling.v1.ExecInput
-	(*ExecStart)(nil),                // 62: starling.v1.ExecStart
-	(*CopyStart)(nil),                // 63: starling.v1.CopyStart
-	(*CopyData)(nil),                 // 64: starling.v1.CopyData
-	(*TerminalSize)(nil),             // 65: starling.v1.TerminalSize
-	(*ExecOutput)(nil),               // 66: starling.v1.ExecOutput
-	(*ForwardData)(nil),              // 67: starling.v1.ForwardData
-	(*MachinesRequest)(nil),          // 68: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),              // 69: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),         // 70: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),            // 71: starling.v1.InviteRequest
-	(*InviteResponse)(nil),           // 72: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),     // 73: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil),    // 74: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),     // 75: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil),    // 76: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),       // 77: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),      // 78: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                    // 79: starling.v1.Chunk
-	(*ExportImageRequest)(nil),       // 80: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),               // 81: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),      // 82: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),            // 83: starling.v1.ImagesRequest
-	(*Image)(nil),                    // 84: starling.v1.Image
-	(*ImagesResponse)(nil),           // 85: starling.v1.ImagesResponse
-	(*TopRequest)(nil),               // 86: starling.v1.TopRequest
-	(*ContainerUsage)(nil),           // 87: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),             // 88: starling.v1.MachineUsage
-	(*TopResponse)(nil),              // 89: starling.v1.TopResponse
-	(*SeriesRequest)(nil),            // 90: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),           // 91: starling.v1.SeriesResponse
-	(*Series)(nil),                   // 92: starling.v1.Series
-	(*HistoryQuery)(nil),             // 93: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),           // 94: starling.v1.MeasureRequest
-	(*Measurements)(nil),             // 95: starling.v1.Measurements
-	(*RequestCounts)(nil),            // 96: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),            // 97: starling.v1.DoctorRequest
-	(*Finding)(nil),                  // 98: starling.v1.Finding
-	(*ObserveRequest)(nil),           // 99: starling.v1.ObserveRequest
-	(*Observations)(nil),             // 100: starling.v1.Observations
-	(*DoctorResponse)(nil),           // 101: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),             // 102: starling.v1.DebugRequest
-	(*DebugResponse)(nil),            // 103: starling.v1.DebugResponse
-	(*AttachRequest)(nil),            // 104: starling.v1.AttachRequest
-	(*LoopStep)(nil),                 // 105: starling.v1.LoopStep
-	(*StepCall)(nil),                 // 106: starling.v1.StepCall
-	(*StepResult)(nil),               // 107: starling.v1.StepResult
-	(*ChildSpec)(nil),                // 108: starling.v1.ChildSpec
-	(*FinishResponse)(nil),           // 109: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),           // 110: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),          // 111: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),            // 112: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),           // 113: starling.v1.VerifyResponse
-	(*Release)(nil),                  // 114: starling.v1.Release
-	(*HealthRequest)(nil),            // 115: starling.v1.HealthRequest
-	(*HealthResponse)(nil),           // 116: starling.v1.HealthResponse
-	(*Check)(nil),                    // 117: starling.v1.Check
-	(*BackupRequest)(nil),            // 118: starling.v1.BackupRequest
-	(*RevealRequest)(nil),            // 119: starling.v1.RevealRequest
-	(*RevealResponse)(nil),           // 120: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),       // 121: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),      // 122: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),      // 123: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),     // 124: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),           // 125: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),          // 126: starling.v1.VolumesResponse
-	(*VolumeData)(nil),               // 127: starling.v1.VolumeData
-	(*TakeSnapshotRequest)(nil),      // 128: starling.v1.TakeSnapshotRequest
-	(*VolumeSnapshot)(nil),           // 129: starling.v1.VolumeSnapshot
-	(*DiscardDataResponse)(nil),      // 130: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),           // 131: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 132: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 133: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 134: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 135: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 136: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 137: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 138: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 139: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 140: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 141: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 142: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 143: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 144: starling.v1.AwaitRequestsResponse
-	(*WakePodRequest)(nil),           // 145: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 146: starling.v1.WakePodResponse
-	nil,                              // 147: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 148: starling.v1.Edit.FieldsEntry
-	nil,                              // 149: starling.v1.Object.FieldsEntry
-	nil,                              // 150: starling.v1.Object.StatusEntry
-	nil,                              // 151: starling.v1.Traffic.MissingEntry
-	nil,                              // 152: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 153: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 154: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 155: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 156: starling.v1.Finding.FiguresEntry
-	nil,                              // 157: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 158: starling.v1.StepCall.FieldsEntry
-	nil,                              // 159: starling.v1.StepCall.PreviousEntry
-	nil,                              // 160: starling.v1.StepResult.OutputsEntry
-	nil,                              // 161: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 162: starling.v1.HealthResponse.ChecksEntry
+	(ForkData)(0),                    // 1: starling.v1.ForkData
+	(*Key)(nil),                      // 2: starling.v1.Key
+	(*View)(nil),                     // 3: starling.v1.View
+	(*Edit)(nil),                     // 4: starling.v1.Edit
+	(*SwitchTo)(nil),                 // 5: starling.v1.SwitchTo
+	(*ApplyRequest)(nil),             // 6: starling.v1.ApplyRequest
+	(*Outcome)(nil),                  // 7: starling.v1.Outcome
+	(*ApplyResponse)(nil),            // 8: starling.v1.ApplyResponse
+	(*PlanStep)(nil),                 // 9: starling.v1.PlanStep
+	(*FieldDiff)(nil),                // 10: starling.v1.FieldDiff
+	(*ObjectPlan)(nil),               // 11: starling.v1.ObjectPlan
+	(*PlanResponse)(nil),             // 12: starling.v1.PlanResponse
+	(*AnalyzeRequest)(nil),           // 13: starling.v1.AnalyzeRequest
+	(*StepTiming)(nil),               // 14: starling.v1.StepTiming
+	(*LoopChurn)(nil),                // 15: starling.v1.LoopChurn
+	(*AnalyzeResponse)(nil),          // 16: starling.v1.AnalyzeResponse
+	(*PlanLossRequest)(nil),          // 17: starling.v1.PlanLossRequest
+	(*PlanLossResponse)(nil),         // 18: starling.v1.PlanLossResponse
+	(*Loss)(nil),                     // 19: starling.v1.Loss
+	(*LossStatement)(nil),            // 20: starling.v1.LossStatement
+	(*RollbackRequest)(nil),          // 21: starling.v1.RollbackRequest
+	(*FailRevisionRequest)(nil),      // 22: starling.v1.FailRevisionRequest
+	(*FailRevisionResponse)(nil),     // 23: starling.v1.FailRevisionResponse
+	(*UpdateRequest)(nil),            // 24: starling.v1.UpdateRequest
+	(*RollbackWithDataRequest)(nil),  // 25: starling.v1.RollbackWithDataRequest
+	(*RollbackWithDataResponse)(nil), // 26: starling.v1.RollbackWithDataResponse
+	(*GetRequest)(nil),               // 27: starling.v1.GetRequest
+	(*Object)(nil),                   // 28: starling.v1.Object
+	(*Conflict)(nil),                 // 29: starling.v1.Conflict
+	(*GetResponse)(nil),              // 30: starling.v1.GetResponse
+	(*StepStatus)(nil),               // 31: starling.v1.StepStatus
+	(*ObjectState)(nil),              // 32: starling.v1.ObjectState
+	(*StatusRequest)(nil),            // 33: starling.v1.StatusRequest
+	(*StatusResponse)(nil),           // 34: starling.v1.StatusResponse
+	(*Traffic)(nil),                  // 35: starling.v1.Traffic
+	(*TrafficFigures)(nil),           // 36: starling.v1.TrafficFigures
+	(*WhyRequest)(nil),               // 37: starling.v1.WhyRequest
+	(*WhyLink)(nil),                  // 38: starling.v1.WhyLink
+	(*WhyResponse)(nil),              // 39: starling.v1.WhyResponse
+	(*Fault)(nil),                    // 40: starling.v1.Fault
+	(*TunnelsRequest)(nil),           // 41: starling.v1.TunnelsRequest
+	(*TunnelsResponse)(nil),          // 42: starling.v1.TunnelsResponse
+	(*Tunnel)(nil),                   // 43: starling.v1.Tunnel
+	(*RoundTripsRequest)(nil),        // 44: starling.v1.RoundTripsRequest
+	(*RoundTripsResponse)(nil),       // 45: starling.v1.RoundTripsResponse
+	(*RoundTrip)(nil),                // 46: starling.v1.RoundTrip
+	(*HistoryRequest)(nil),           // 47: starling.v1.HistoryRequest
+	(*HistoryEntry)(nil),             // 48: starling.v1.HistoryEntry
+	(*HistoryResponse)(nil),          // 49: starling.v1.HistoryResponse
+	(*Revision)(nil),                 // 50: starling.v1.Revision
+	(*EventsRequest)(nil),            // 51: starling.v1.EventsRequest
+	(*Event)(nil),                    // 52: starling.v1.Event
+	(*WatchRequest)(nil),             // 53: starling.v1.WatchRequest
+	(*OverviewRequest)(nil),          // 54: starling.v1.OverviewRequest
+	(*OverviewResponse)(nil),         // 55: starling.v1.OverviewResponse
+	(*Summary)(nil),                  // 56: starling.v1.Summary
+	(*PodGroup)(nil),                 // 57: starling.v1.PodGroup
+	(*GroupedPod)(nil),               // 58: starling.v1.GroupedPod
+	(*Problem)(nil),                  // 59: starling.v1.Problem
+	(*LogsRequest)(nil),              // 60: starling.v1.LogsRequest
+	(*LogLine)(nil),                  // 61: starling.v1.LogLine
+	(*ExecInput)(nil),                // 62: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 63: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 64: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 65: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 66: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 67: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 68: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 69: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 70: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 71: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 72: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 73: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 74: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 75: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 76: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 77: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 78: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 79: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 80: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 81: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 82: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 83: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 84: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 85: starling.v1.Image
+	(*ImagesResponse)(nil),           // 86: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 87: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 88: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 89: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 90: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 91: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 92: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 93: starling.v1.Series
+	(*HistoryQuery)(nil),             // 94: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 95: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 96: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 97: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 98: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 99: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 100: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 101: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 102: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 103: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 104: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 105: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 106: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 107: starling.v1.StepCall
+	(*StepResult)(nil),               // 108: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 109: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 110: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 111: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 112: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 113: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 114: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 115: starling.v1.Release
+	(*HealthRequest)(nil),            // 116: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 117: starling.v1.HealthResponse
+	(*Check)(nil),                    // 118: starling.v1.Check
+	(*BackupRequest)(nil),            // 119: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 120: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 121: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 122: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 123: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 124: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 125: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 126: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 127: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 128: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 129: starling.v1.TakeSnapshotRequest
+	(*ForkRequest)(nil),              // 130: starling.v1.ForkRequest
+	(*ForkResponse)(nil),             // 131: starling.v1.ForkResponse
+	(*VolumeSnapshot)(nil),           // 132: starling.v1.VolumeSnapshot
+	(*DiscardDataResponse)(nil),      // 133: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),           // 134: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 135: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 136: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 137: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 138: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 139: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 140: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 141: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 142: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 143: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 144: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 145: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 146: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 147: starling.v1.AwaitRequestsResponse
+	(*WakePodRequest)(nil),           // 148: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 149: starling.v1.WakePodResponse
+	nil,                              // 150: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 151: starling.v1.Edit.FieldsEntry
+	nil,                              // 152: starling.v1.Object.FieldsEntry
+	nil,                              // 153: starling.v1.Object.StatusEntry
+	nil,                              // 154: starling.v1.Traffic.MissingEntry
+	nil,                              // 155: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 156: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 157: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 158: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 159: starling.v1.Finding.FiguresEntry
+	nil,                              // 160: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 161: starling.v1.StepCall.FieldsEntry
+	nil,                              // 162: starling.v1.StepCall.PreviousEntry
+	nil,                              // 163: starling.v1.StepResult.OutputsEntry
+	nil,                              // 164: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 165: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 166: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	147, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	150, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
-	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	148, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
-	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
-	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
-	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
-	6,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
-	2,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	129, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	1,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
-	9,   // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
-	8,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
-	10,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
-	2,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	129, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	1,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
-	13,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
-	14,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
-	2,   // 19: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
-	18,  // 20: starling.v1.PlanLossResponse.losses:type_name -> starling.v1.Loss
-	2,   // 21: starling.v1.PlanLossResponse.view:type_name -> starling.v1.View
-	19,  // 22: starling.v1.Loss.statements:type_name -> starling.v1.LossStatement
-	1,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
-	1,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
-	1,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
-	7,   // 26: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
-	1,   // 27: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
-	20,  // 28: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	129, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	6,   // 30: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
-	1,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
-	7,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
-	1,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	149, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	150, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	28,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	27,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
-	2,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	27,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	30,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	98,  // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
-	1,   // 42: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	31,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
-	2,   // 44: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	34,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	58,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
-	55,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
-	35,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	151, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
-	1,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	30,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	37,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	2,   // 53: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	39,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	98,  // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	98,  // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	42,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	45,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
-	2,   // 59: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
-	1,   // 60: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	1,   // 61: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	9,   // 62: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	1,   // 63: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
-	47,  // 64: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	2,   // 65: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	49,  // 66: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
-	47,  // 67: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
-	1,   // 68: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	1,   // 69: starling.v1.Event.key:type_name -> starling.v1.Key
-	55,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	58,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	69,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 73: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	27,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
-	56,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	57,  // 76: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	98,  // 77: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	58,  // 78: starling.v1.Problem.effects:type_name -> starling.v1.Problem
-	1,   // 79: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	152, // 80: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	62,  // 81: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	65,  // 82: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 83: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	65,  // 84: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 85: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	63,  // 86: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 87: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
-	1,   // 88: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	153, // 89: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	69,  // 90: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 91: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 92: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 93: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 94: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	84,  // 95: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 96: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 97: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	87,  // 98: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 99: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	127, // 100: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	88,  // 101: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 102: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	92,  // 103: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	154, // 104: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 105: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 106: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 107: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 108: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	155, // 109: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	93,  // 110: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	96,  // 111: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	87,  // 112: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	60,  // 113: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	92,  // 114: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 115: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 116: starling.v1.Finding.object:type_name -> starling.v1.Key
-	156, // 117: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	100, // 118: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	1,   // 119: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	98,  // 120: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	98,  // 121: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 122: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	157, // 123: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 124: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	105, // 125: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 126: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	158, // 127: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	159, // 128: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	160, // 129: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	108, // 130: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	161, // 131: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 132: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 133: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	162, // 134: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 135: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 136: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 137: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 138: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	127, // 139: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 140: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 141: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 142: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 143: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	1,   // 144: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 145: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	133, // 146: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	134, // 147: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	134, // 148: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	138, // 149: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 150: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	134, // 151: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	138, // 152: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 153: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 154: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	117, // 155: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 156: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 157: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 158: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	20,  // 159: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	24,  // 160: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	21,  // 161: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	23,  // 162: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	26,  // 163: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	32,  // 164: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	36,  // 165: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	46,  // 166: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	50,  // 167: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	52,  // 168: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	53,  // 169: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	59,  // 170: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	61,  // 171: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	61,  // 172: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	64,  // 173: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	67,  // 174: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	68,  // 175: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	71,  // 176: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	73,  // 177: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	75,  // 178: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	77,  // 179: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	135, // 180: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	136, // 181: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	139, // 182: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	141, // 183: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	79,  // 184: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	83,  // 185: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	80,  // 186: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	82,  // 187: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	86,  // 188: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	90,  // 189: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	94,  // 190: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	40,  // 191: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	43,  // 192: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	97,  // 193: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	99,  // 194: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	143, // 195: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	145, // 196: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	12,  // 197: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	112, // 198: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	110, // 199: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	104, // 200: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	107, // 201: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	79,  // 202: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	114, // 203: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	115, // 204: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	118, // 205: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	119, // 206: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	121, // 207: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	123, // 208: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	125, // 209: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	79,  // 210: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	79,  // 211: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	131, // 212: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	127, // 213: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	128, // 214: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	102, // 215: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 216: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 217: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 218: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 219: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	25,  // 220: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	22,  // 221: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	7,   // 222: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	29,  // 223: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	33,  // 224: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	38,  // 225: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	48,  // 226: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	51,  // 227: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	31,  // 228: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	54,  // 229: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	60,  // 230: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	66,  // 231: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	66,  // 232: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	64,  // 233: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	67,  // 234: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	70,  // 235: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	72,  // 236: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	74,  // 237: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	76,  // 238: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	78,  // 239: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	137, // 240: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	137, // 241: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	140, // 242: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	142, // 243: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	85,  // 244: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	85,  // 245: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	81,  // 246: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	85,  // 247: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	89,  // 248: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	91,  // 249: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	95,  // 250: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	41,  // 251: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	44,  // 252: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	101, // 253: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	100, // 254: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	144, // 255: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	146, // 256: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	15,  // 257: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	113, // 258: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	111, // 259: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	106, // 260: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	109, // 261: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	114, // 262: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	79,  // 263: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	116, // 264: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	79,  // 265: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	120, // 266: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	122, // 267: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	124, // 268: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	126, // 269: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	79,  // 270: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	79,  // 271: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	132, // 272: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	130, // 273: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	129, // 274: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	103, // 275: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	216, // [216:276] is the sub-list for method output_type
-	156, // [156:216] is the sub-list for method input_type
-	156, // [156:156] is the sub-list for extension type_name
-	156, // [156:156] is the sub-list for extension extendee
-	0,   // [0:156] is the sub-list for field type_name
+	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
+	151, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
+	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
+	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
+	7,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
+	3,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
+	132, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	2,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
+	10,  // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
+	9,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
+	11,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
+	3,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
+	132, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	2,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
+	14,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
+	15,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
+	3,   // 19: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
+	19,  // 20: starling.v1.PlanLossResponse.losses:type_name -> starling.v1.Loss
+	3,   // 21: starling.v1.PlanLossResponse.view:type_name -> starling.v1.View
+	20,  // 22: starling.v1.Loss.statements:type_name -> starling.v1.LossStatement
+	2,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
+	2,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
+	2,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
+	8,   // 26: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 27: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
+	21,  // 28: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
+	132, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	7,   // 30: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
+	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
+	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
+	152, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	153, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	29,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	28,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
+	28,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	31,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	99,  // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	2,   // 42: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
+	32,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	3,   // 44: starling.v1.StatusResponse.view:type_name -> starling.v1.View
+	35,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
+	59,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	56,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
+	36,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	154, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	31,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	38,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	3,   // 53: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	40,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	99,  // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	99,  // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	43,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	46,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	3,   // 59: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
+	2,   // 60: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	2,   // 61: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	10,  // 62: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	2,   // 63: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
+	48,  // 64: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	3,   // 65: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	50,  // 66: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
+	48,  // 67: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
+	2,   // 68: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	2,   // 69: starling.v1.Event.key:type_name -> starling.v1.Key
+	56,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	59,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	70,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 73: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	28,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
+	57,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	58,  // 76: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	99,  // 77: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	59,  // 78: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	2,   // 79: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	155, // 80: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	63,  // 81: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	66,  // 82: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	2,   // 83: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	66,  // 84: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	2,   // 85: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	64,  // 86: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	2,   // 87: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	2,   // 88: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	156, // 89: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	70,  // 90: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 91: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	3,   // 92: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	3,   // 93: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	3,   // 94: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	85,  // 95: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	3,   // 96: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	2,   // 97: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	88,  // 98: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	3,   // 99: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	128, // 100: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	89,  // 101: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	2,   // 102: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	93,  // 103: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	157, // 104: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	3,   // 105: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	2,   // 106: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	2,   // 107: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	2,   // 108: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	158, // 109: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	94,  // 110: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	97,  // 111: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	88,  // 112: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	61,  // 113: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	93,  // 114: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	2,   // 115: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	2,   // 116: starling.v1.Finding.object:type_name -> starling.v1.Key
+	159, // 117: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	101, // 118: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	2,   // 119: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	99,  // 120: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	99,  // 121: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	3,   // 122: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	160, // 123: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	3,   // 124: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	106, // 125: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	2,   // 126: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	161, // 127: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	162, // 128: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	163, // 129: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	109, // 130: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	164, // 131: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	3,   // 132: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	3,   // 133: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	165, // 134: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	2,   // 135: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	2,   // 136: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	3,   // 137: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	2,   // 138: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	128, // 139: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	3,   // 140: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	2,   // 141: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	2,   // 142: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 143: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
+	2,   // 144: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
+	132, // 145: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	166, // 146: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	8,   // 147: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 148: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	2,   // 149: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 150: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	136, // 151: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	137, // 152: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	137, // 153: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	141, // 154: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 155: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	137, // 156: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	141, // 157: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 158: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 159: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	118, // 160: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 161: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 162: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 163: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 164: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	25,  // 165: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	22,  // 166: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	24,  // 167: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	27,  // 168: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	33,  // 169: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	37,  // 170: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	47,  // 171: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	51,  // 172: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	53,  // 173: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	54,  // 174: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	60,  // 175: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	62,  // 176: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	62,  // 177: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	65,  // 178: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	68,  // 179: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	69,  // 180: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	72,  // 181: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	74,  // 182: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	76,  // 183: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	78,  // 184: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	138, // 185: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	139, // 186: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	142, // 187: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	144, // 188: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	80,  // 189: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	84,  // 190: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	81,  // 191: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	83,  // 192: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	87,  // 193: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	91,  // 194: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	95,  // 195: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	41,  // 196: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	44,  // 197: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	98,  // 198: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	100, // 199: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	146, // 200: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	148, // 201: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 202: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	113, // 203: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	111, // 204: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	105, // 205: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	108, // 206: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	80,  // 207: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	115, // 208: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	116, // 209: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	119, // 210: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	120, // 211: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	122, // 212: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	124, // 213: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	126, // 214: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	80,  // 215: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	80,  // 216: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	134, // 217: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	128, // 218: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	129, // 219: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	130, // 220: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	103, // 221: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 222: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 223: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 224: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 225: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	26,  // 226: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	23,  // 227: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 228: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	30,  // 229: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	34,  // 230: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	39,  // 231: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	49,  // 232: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	52,  // 233: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	32,  // 234: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	55,  // 235: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	61,  // 236: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	67,  // 237: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	67,  // 238: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	65,  // 239: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	68,  // 240: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	71,  // 241: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	73,  // 242: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	75,  // 243: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	77,  // 244: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	79,  // 245: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	140, // 246: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	140, // 247: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	143, // 248: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	145, // 249: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	86,  // 250: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	86,  // 251: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	82,  // 252: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	86,  // 253: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	90,  // 254: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	92,  // 255: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	96,  // 256: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	42,  // 257: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	45,  // 258: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	102, // 259: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	101, // 260: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	147, // 261: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	149, // 262: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 263: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	114, // 264: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	112, // 265: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	107, // 266: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	110, // 267: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	115, // 268: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	80,  // 269: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	117, // 270: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	80,  // 271: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	121, // 272: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	123, // 273: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	125, // 274: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	127, // 275: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	80,  // 276: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	80,  // 277: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	135, // 278: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	133, // 279: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	132, // 280: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	131, // 281: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	104, // 282: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	222, // [222:283] is the sub-list for method output_type
+	161, // [161:222] is the sub-list for method input_type
+	161, // [161:161] is the sub-list for extension type_name
+	161, // [161:161] is the sub-list for extension extendee
+	0,   // [0:161] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -12451,13 +12808,14 @@ func file_starling_proto_init() {
 	if File_starling_proto != nil {
 		return
 	}
+	file_starling_proto_msgTypes[128].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   162,
+			NumEnums:      2,
+			NumMessages:   165,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -76,14 +76,22 @@ func (v Volume) Verify(ctx context.Context) error {
 	return err
 }
 
-// choose returns the backup with an ID, or the last one up to a time, or for "" the last one.
-func choose(list []*apiv1.VolumeBackup, at string) (*apiv1.VolumeBackup, error) {
-	var until time.Time
-	for layout, lasts := range map[string]time.Duration{time.DateTime + "Z07:00": time.Second, time.DateTime: time.Second, "2006-01-02 15:04": time.Minute, time.DateOnly: 24 * time.Hour} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(at, "T", " ", 1), time.Local); err == nil {
-			until = t.Add(lasts)
+// EndOf returns the end of the day, the minute or the second that a text names, and whether it names one.
+// The default zone is the local one.
+func EndOf(text string) (time.Time, bool) {
+	for layout, lasts := range map[string]time.Duration{
+		time.DateTime + "Z07:00": time.Second, time.DateTime: time.Second, "2006-01-02 15:04": time.Minute, time.DateOnly: 24 * time.Hour,
+	} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, "T", " ", 1), time.Local); err == nil {
+			return t.Add(lasts), true
 		}
 	}
+	return time.Time{}, false
+}
+
+// choose returns the backup with an ID, or the last one up to a time, or for "" the last one.
+func choose(list []*apiv1.VolumeBackup, at string) (*apiv1.VolumeBackup, error) {
+	until, _ := EndOf(at) // it may be an ID
 	for _, b := range slices.Backward(list) {
 		if at == "" || b.GetId() == at || timeOf(b).Before(until) {
 			return b, nil

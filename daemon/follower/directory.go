@@ -33,7 +33,12 @@ func (f *Follower) subscribe() {
 	}}
 	pageSites, pageConfigs := f.errorPages.subscribe()
 	failoverPods, failoverVolumes := f.failovers.subscribe()
+	f.siteFilter.hides = f.fences.hides
 	f.subscriptions = []*subscription{
+		f.fences.subscribe(func() { // first, since pods and sites depend on it
+			f.pods.version = 0
+			f.siteFilter.reread()
+		}),
 		f.pods,
 		f.services("Service", servicekind.Entry),
 		f.services("Deployment", deployment.Entry),
@@ -137,6 +142,7 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 // entry converts a pod for the directory. It keeps a draining pod out of services, and a retained one in them.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
 	p := f.leftovers.demote(f.stopping.keep(o, pod.Entry(o, f.graph)))
+	f.fences.fence(&p, o.Fields)
 	if len(pod.Bound(o.Fields)) > 0 && f.isBoundDown(o.Key) {
 		p.Wanted = false
 	}

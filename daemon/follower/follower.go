@@ -3,7 +3,6 @@ package follower
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net/netip"
 	"slices"
 	"sync"
@@ -17,7 +16,6 @@ import (
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
@@ -51,6 +49,7 @@ type Follower struct {
 	machines      map[api.Key]*lifecycle.Object // includes removed machines
 	pools         map[api.Key]api.Fields
 	allows        map[api.Key]policy.Allow
+	fences        fences
 	secrets       map[api.Key]map[string]string // references, by the names of the values
 	served        map[api.Key]site.Site
 	errorPages    errorPages
@@ -97,12 +96,16 @@ func New(cfg Config) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
+	fenced, err := tables.policies.FencedLinks()
+	if err != nil {
+		return nil, errors.Join(err, tables.close())
+	}
 	cfg.Log = cfg.Log.With("part", "services")
 	f := &Follower{
 		cfg: cfg, graph: kinds["Pod"].Graph, directory: directory, tables: tables, sites: sites,
 		nudged: make(chan struct{}, 1), loaded: make(chan struct{}), begun: newBeginning(), leftovers: leftovers,
 		left: map[netip.Addr]time.Time{}, draining: map[string]time.Time{},
-		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}},
+		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}}, fences: fences{links: fenced},
 	}
 	f.balancer.holder, f.balancer.watch = cfg.Holder, newWatcher(cfg.Probe, cfg.Heard, f.Nudge)
 	f.balancer.watch.onLost = cfg.OnLost
@@ -342,59 +345,4 @@ func leavers(d service.Difference) (gone []netip.Addr) {
 		}
 	}
 	return gone
-}
-
-// Config connects a follower to the peer and its machine.
-type Config struct {
-	Log          *slog.Logger
-	Self         string       // this machine's name
-	Cluster, Own netip.Prefix // of the cluster's addresses, and of this machine's
-	// GossipPort and StreamPort are where all peers answer.
-	GossipPort, StreamPort uint16
-	// Secret returns the value behind a reference, or "" if this machine lacks it.
-	Secret func(secret api.Key, ref string) string
-	// SitesSocket is the socket of the process that serves sites.
-	SitesSocket string
-	// Holder answers for the addresses of load balancers. The follower runs it.
-	Holder *linux.Holder
-	// Query runs a function with the core.
-	Query func(ctx context.Context, do func(*peer.Core)) error
-	// Turned returns a channel that is closed at the core's next turn.
-	Turned func() <-chan struct{}
-	// Probe checks whether a member's peer answers. It fails if there is no answer in time.
-	Probe func(context.Context, crdt.MachineID) error
-	// Heard returns a number that changes whenever a member's peer has sent something. It saves probes. Optional.
-	Heard func(crdt.MachineID) uint64
-	// Linked reports whether this machine stays connected to a member. In a large cluster, it watches only those. Optional.
-	Linked func(crdt.MachineID) bool
-	// Far reports whether a member is in another place. Call Nudge when that changes. Optional.
-	Far func(crdt.MachineID) bool
-	// Near reports whether a member is this machine, or is known to be in its place. Call Nudge when that changes. Optional.
-	Near func(crdt.MachineID) bool
-	// OnLost receives a watched member that has stopped answering, so that other machines can [Suspect] it. Optional; must not block.
-	OnLost func(crdt.MachineID)
-	// OnDirectory is called after each change of the directory. Optional; must not block.
-	OnDirectory func()
-	// OnDrain receives each pod that [Follower.Drain] takes out of its services, so that other machines can do the same. Optional.
-	OnDrain func(ctx context.Context, podID string)
-	// AwaitAt calls [Requests.AwaitHere] on another machine. Only [Requests.Await] needs it.
-	AwaitAt func(ctx context.Context, machine crdt.MachineID, podID string) error
-	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.
-	PodIPv4 func(podID, mode string) (a netip.Addr, own bool)
-	// Scope is the scope of the names of the pods' links; see netstack.HostLink.
-	Scope string
-	// PodNAT64 returns the IPv4 addresses from which the NAT64 sends a pod's packets, or nil if it does not serve the pod. Optional.
-	PodNAT64 func(podID string) []netip.Addr
-	// LeadIPv4 makes the NAT64 forward IPv4 to these targets and no others. It returns the IPv4 address of each.
-	LeadIPv4 func([]netip.Addr) (map[netip.Addr]netip.Addr, error)
-	// SetAliases receives the second address of each IPv4 alias, and the range of new aliases. Optional.
-	SetAliases func(seconds map[netip.Addr]netip.Addr, within netip.Prefix) error
-	// TunnelPort returns the port of the machine's WireGuard device, or 0 if it has none. Optional.
-	TunnelPort func() uint16
-	// TunnelsInPeer reports whether the WireGuard device ends with this process. Optional.
-	TunnelsInPeer func() bool
-	// Answering receives the addresses of pools that this machine answers for. Optional.
-	Answering func(context.Context, []netip.Addr)
-	// Listening receives the programs that listen on ports which pods want.
-	Listening func(context.Context, map[uint16]string)
 }

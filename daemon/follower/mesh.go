@@ -148,6 +148,7 @@ func (m mesh) callers(machine string, own netip.Prefix) (list []site.Caller) {
 		}
 
 		c := site.Caller{Key: p.Key, Addresses: []netip.Addr{p.Address}, Source: netstack.MeshAddress(own), Guarded: m.guards(p.Namespace)}
+		c.Fenced = p.Fenced
 		if second := m.directory.Second(p); second.IsValid() {
 			c.Addresses = append(c.Addresses, second)
 		}

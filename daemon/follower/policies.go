@@ -9,9 +9,9 @@ import (
 	"starling.dev/starling/netstack/policy"
 )
 
-// planLocked returns the policies that the cluster's Allows require on this machine.
+// planLocked returns the policies that the cluster's Allows and forks require on this machine.
 func (f *Follower) planLocked() policy.Plan {
-	machines := policy.Plan{Machines: f.roster.peers}
+	machines := policy.Plan{Machines: f.roster.peers, Fences: f.planFences()}
 	if len(f.allows) == 0 {
 		return machines
 	}
@@ -20,7 +20,7 @@ func (f *Follower) planLocked() policy.Plan {
 
 	pods = withSeconds(f.directory, pods)
 	plan := policy.Make(f.cfg.Self, pods, allows)
-	plan.Machines, plan.Limits = machines.Machines, limits
+	plan.Machines, plan.Fences, plan.Limits = machines.Machines, machines.Fences, limits
 	meshOf(f).admit(&plan, f.cfg.Self)
 	plan.Close(f.host.entrances.Ports)
 

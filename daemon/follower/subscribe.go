@@ -59,6 +59,8 @@ func keep[T any](kind string, entries map[api.Key]T, entry func(*lifecycle.Objec
 type namespaceFilter struct {
 	of     []*subscription
 	hidden []string
+	// hides selects further objects. Optional.
+	hides func(*lifecycle.Object) bool
 }
 
 // apply makes a subscription the filter's, and returns it.
@@ -67,6 +69,9 @@ func (n *namespaceFilter) apply(s *subscription) *subscription {
 	s.update = func(k api.Key, o *lifecycle.Object) {
 		// An internal site needs no certificate, and the pods of other namespaces may call it.
 		if o != nil && slices.Contains(n.hidden, k.Namespace) && !sitekind.IsInternal(o.Fields) {
+			o = nil
+		}
+		if o != nil && n.hides != nil && n.hides(o) {
 			o = nil
 		}
 		update(k, o)
@@ -79,9 +84,14 @@ func (n *namespaceFilter) apply(s *subscription) *subscription {
 func (n *namespaceFilter) set(hidden []string) {
 	if !slices.Equal(hidden, n.hidden) {
 		n.hidden = hidden
-		for _, s := range n.of {
-			s.version = 0
-		}
+		n.reread()
+	}
+}
+
+// reread makes the subscriptions read all objects again.
+func (n *namespaceFilter) reread() {
+	for _, s := range n.of {
+		s.version = 0
 	}
 }
 

@@ -43,10 +43,12 @@ const (
 	Guest = 16
 	// Failover adds the PROXY protocol and the DNS records of sites.
 	Failover = 17
+	// Forks adds forks of projects with their fence, and disposable volumes.
+	Forks = 18
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Failover }
+func Latest() int { return Forks }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"

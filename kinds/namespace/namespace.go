@@ -1,6 +1,8 @@
 package namespace
 
 import (
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
@@ -36,7 +38,7 @@ var table = api.Table{
 	Columns: []string{"spec.quota.cpu", "spec.quota.memory", "spec.quota.disk", "spec.quota.pods"},
 	Doc: "A Namespace sets limits for the objects in the namespace of its name. A namespace exists without one, as soon as an " +
 		"object names it. Deleting a Namespace removes only the limits.",
-	Fields: []api.Field{
+	Fields: slices.Concat([]api.Field{
 		{Path: "spec.quota.cpu", Type: api.TypeCPU, Since: features.Access,
 			Doc: "The cores that all pods together may have as limits. Each container then needs resources.cpu."},
 		{Path: "spec.quota.memory", Type: api.TypeBytes, Since: features.Access,
@@ -57,7 +59,7 @@ var table = api.Table{
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The namespace's target."},
-	},
+	}, forkFields),
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
 		{Path: "spec.quota", Doc: "The most that the namespace's specs may ask for. A change that would exceed it is refused. " +
@@ -75,6 +77,7 @@ var table = api.Table{
 		{Path: selector.FieldRequire, Doc: "Labels that a machine must have. The label node.hostname is a machine's name."},
 		{Path: selector.FieldRequire + ".*", Key: api.KeyLabel},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the namespace should reach."},
+		forkGroup,
 	},
 }
 

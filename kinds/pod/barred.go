@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
@@ -13,7 +14,7 @@ import (
 )
 
 // A machine is barred for a pod if the pod's namespace does not allow it, or if the pod has a role that writes and the machine is
-// no manager.
+// no manager. All are barred for a pod in a fork that lacks the fork's mark, since the fence may not cover its spec.
 
 // needsManager reports whether a spec has a role that writes. A pod has no more rights than its machine.
 func needsManager(spec api.Fields) bool {
@@ -25,6 +26,9 @@ func needsManager(spec api.Fields) bool {
 func Barred(c lifecycle.Cluster, namespace string, spec api.Fields, machine string) string {
 	if s := selector.Of(c, namespace); !s.Allows(c, machine) {
 		return fmt.Sprintf("is ruled out by %s, whose %s allows only %s", s.Key, selector.Field, s)
+	}
+	if spec != nil && !spec.Has(fork.WorkloadMark) && fork.Is(c, namespace) {
+		return "takes no pod whose spec was written by a peer that did not know its fork; apply the spec again"
 	}
 	if needsManager(spec) && c.Member(machine).Untrusted {
 		return fmt.Sprintf("is a member, and pods with access: %s run only on managers", fields.PodSpec(spec).Access())

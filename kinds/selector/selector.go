@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -70,7 +71,14 @@ func (s Selector) selects(c lifecycle.Cluster, machine string) bool {
 	}
 
 	o, exists := c.Follow(api.Key{Kind: "Machine", Name: machine})
-	return exists && !o.Deleted && s.matches(machine, o.Fields.Map("spec.labels"))
+	if !exists || o.Deleted {
+		return false
+	}
+	_, needsFence := s.require[sched.LabelFence]
+	if needsFence && features.Lacks(o.Select("status.version", features.Field), features.Forks) {
+		return false
+	}
+	return s.matches(machine, o.Fields.Map("spec.labels"))
 }
 
 // AllowsMemberWith is like AllowsMember, for a caller that has the machine's labels and no view of the cluster.
@@ -96,7 +104,11 @@ func (s Selector) String() string {
 
 	var labels []string
 	for _, name := range slices.Sorted(maps.Keys(s.require)) {
-		labels = append(labels, name+"="+s.require[name])
+		if name == sched.LabelFence {
+			labels = append(labels, "a peer that knows forks")
+		} else {
+			labels = append(labels, name+"="+s.require[name])
+		}
 	}
 	if len(labels) == 0 {
 		return machines

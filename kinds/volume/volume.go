@@ -21,9 +21,10 @@ const (
 
 // Fields that other packages use.
 const (
-	FieldOwner   = "spec.owner"
-	FieldRequest = "lifecycle.request"
-	FieldBackup  = "lifecycle.backup"
+	FieldOwner      = "spec.owner"
+	FieldDisposable = "spec.disposable"
+	FieldRequest    = "lifecycle.request"
+	FieldBackup     = "lifecycle.backup"
 )
 
 // Kept is how long the data of a deleted volume stays on its machines.
@@ -116,6 +117,8 @@ func Fields(at string) []api.Field {
 			Doc: "The time zone of the schedule."},
 		{Path: at + ".backup.keep.*", Type: api.TypeInt,
 			Doc: "For how many of these periods the last backup is kept."},
+		{Path: at + ".disposable", Type: api.TypeBool, Since: features.Forks,
+			Doc: "Marks a volume of a fork, and is ignored elsewhere. Its data is erased 10m after it was deleted, or replaced by other data."},
 	}
 }
 

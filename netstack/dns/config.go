@@ -29,7 +29,7 @@ type Directory interface {
 // query.
 type Upstream func(ctx context.Context, query *dns.Msg) (*dns.Msg, error)
 
-// Config configures a Server. All fields but Machine, Port, Search and PodNamespace are required.
+// Config configures a Server. All fields but Machine, Port, Search, PodNamespace and OpenFence are required.
 type Config struct {
 	// Machine is the path of the network namespace to listen in and to ask from; the process's own if empty.
 	Machine string
@@ -49,6 +49,8 @@ type Config struct {
 	Search func() []string
 	// PodNamespace returns the path of a pod's network namespace. Without it, the machine asks all name servers that pods name.
 	PodNamespace func(podID string) string
+	// OpenFence lets the pods of a fork connect to the addresses of an allowed host.
+	OpenFence func(ctx context.Context, namespace, host string, addresses []netip.Addr) error
 	// Translated reports whether a pod with this IPv4 mode reaches IPv4 by translation.
 	Translated func(mode string) bool
 	Log        *slog.Logger

@@ -120,6 +120,7 @@ func (s *Server) resolveOutside(ctx context.Context, z zone, client netip.Addr, 
 		}
 	}
 
+	s.noteFenced(z.client, q)
 	m, err := s.forward(ctx, client, q)
 	if mayBeShort && err == nil && m.Rcode == dns.RcodeNameError && !z.directory.Synced() {
 		return nil, errUnsynced

@@ -48,6 +48,8 @@ type Server struct {
 	unanswered unanswered
 	// withoutIPv4 holds the names that exist, but had no address for the A queries of pods that sent no AAAA query.
 	withoutIPv4 misses
+	// fenced holds the names that the fences of forks have refused.
+	fenced misses
 }
 
 // New returns a Server. It starts nothing.
@@ -227,6 +229,9 @@ func (s *Server) forward(ctx context.Context, client netip.Addr, q *dns.Msg) (*d
 	o, _ := s.cfg.Directory.Owner(client)
 	if o.Pod != nil && len(o.Pod.Nameservers) > 0 {
 		upstream = s.own.at(o.Pod.Nameservers, s.cfg.Port, s.dialerOf(*o.Pod))
+	}
+	if o.Pod != nil && o.Pod.Fenced {
+		upstream = s.fence(*o.Pod, upstream)
 	}
 	if o.Pod != nil && s.cfg.Translated(o.Pod.IPv4) {
 		return s.dns64.Resolve(ctx, q, dns64.Upstream(upstream))

@@ -15,6 +15,8 @@ type Attempt struct {
 	Repeated bool
 	// Outside says that the limit on a pod's connections to the outside has refused it. To may be an IPv4 address then.
 	Outside bool
+	// Fenced is like Outside, for the fence of a fork. To may also be in the cluster.
+	Fenced bool
 }
 
 // Refusing returns the guarded namespaces of two pods that have no Allow for a connection between them, the client's first.

@@ -9,6 +9,8 @@
 // An Allow with [Outside] guards no namespace. The pods that it selects are limited: beyond pods and services, they
 // can connect only to what such Allows name, and to their name servers. [MakeLimits] computes that part of a plan.
 //
+// The pods of a fork also have a [Fence], which no Allow opens.
+//
 // [Make] converts Allows and pods to the [Plan] of one machine. A plan prints one line per object.
 // Package netstack/linux/policies applies it to the kernel.
 package policy

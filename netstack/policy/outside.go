@@ -149,11 +149,7 @@ func (l Limits) String() string {
 	}
 
 	for _, r := range l.Rules {
-		fmt.Fprintf(&b, "outside %s: to %s", r.Name, cmp.Or(join(r.Ranges), "nothing"))
-		if len(r.Except) > 0 {
-			fmt.Fprintf(&b, " except %s", join(r.Except))
-		}
-		fmt.Fprintf(&b, "%s\n", portsText(r.Ports))
+		fmt.Fprintf(&b, "outside %s\n", r.text())
 	}
 
 	if l.Pending() {

@@ -78,6 +78,8 @@ type Plan struct {
 	Machines []netip.Addr
 	// Limits is for the pods whose connections to the outside are limited.
 	Limits Limits
+	// Fences is for the pods of forks.
+	Fences Fences
 }
 
 // Entrance is an IPv4 address with a port.
@@ -205,7 +207,7 @@ func (p Port) Compare(q Port) int {
 
 // Empty reports whether the plan has nothing to enforce.
 func (p Plan) Empty() bool {
-	return len(p.Pods) == 0 && len(p.Machines) == 0 && len(p.Limits.Pods) == 0
+	return len(p.Pods) == 0 && len(p.Machines) == 0 && len(p.Limits.Pods) == 0 && p.Fences.Empty()
 }
 
 // String prints the plan, one line per object.
@@ -234,7 +236,7 @@ func (p Plan) String() string {
 	for _, e := range p.Closed {
 		fmt.Fprintf(&b, "closed to IPv4: %s . %s . %d\n", e.Address, e.Protocol, e.Port.Port)
 	}
-	return b.String() + p.Limits.String()
+	return b.String() + p.Limits.String() + p.Fences.String()
 }
 
 func portsText(ports []Port) string {

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -56,6 +57,15 @@ type Pod struct {
 	Sleeps bool
 	// SleepsAfter is how long such a pod stays awake without traffic.
 	SleepsAfter time.Duration
+	// Fenced reports whether it belongs to a fork. Of the names outside the cluster, it may then look up only AllowedHosts.
+	Fenced       bool     `json:",omitempty"`
+	AllowedHosts []string `json:",omitempty"`
+}
+
+// MatchHost reports whether one of [Pod.AllowedHosts] covers a name in lower case, without its last dot. A first * stands for any text.
+func MatchHost(pattern, name string) bool {
+	end, isWildcard := strings.CutPrefix(pattern, "*")
+	return name == pattern || (isWildcard && strings.HasSuffix(name, end))
 }
 
 // isRestarting reports whether a pod that has been placed is on its way to serving.

@@ -21,6 +21,8 @@ type Caller struct {
 	Source netip.Addr
 	// Guarded says that its namespace has Allows.
 	Guarded bool `json:",omitempty"`
+	// Fenced says that it belongs to a fork, and may call only the internal sites of that.
+	Fenced bool `json:",omitempty"`
 	// Permitted lists the pods behind internal sites to which it may connect, sorted. It omits a pod if neither is guarded.
 	Permitted []netip.AddrPort `json:",omitempty"`
 }
@@ -80,7 +82,11 @@ func (h *handler) siteFor(host string, sender netip.Addr, secure bool) (Site, *C
 
 	// With TLS, the client has verified the certificate of another site, and means that.
 	if c := (*h.callers.Load())[sender]; c != nil && !secure {
-		if s, ok := sites.internalSite(host, c.Namespace); ok {
+		s, ok := sites.internalSite(host, c.Namespace)
+		if c.Fenced && (!ok || s.Namespace != c.Namespace) {
+			return Site{}, nil, false
+		}
+		if ok {
 			return s, c, true
 		}
 	}

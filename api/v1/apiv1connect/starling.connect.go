@@ -156,6 +156,8 @@ const (
 	StarlingDiscardDataProcedure = "/starling.v1.Starling/DiscardData"
 	// StarlingTakeSnapshotProcedure is the fully-qualified name of the Starling's TakeSnapshot RPC.
 	StarlingTakeSnapshotProcedure = "/starling.v1.Starling/TakeSnapshot"
+	// StarlingForkProcedure is the fully-qualified name of the Starling's Fork RPC.
+	StarlingForkProcedure = "/starling.v1.Starling/Fork"
 	// StarlingDebugProcedure is the fully-qualified name of the Starling's Debug RPC.
 	StarlingDebugProcedure = "/starling.v1.Starling/Debug"
 )
@@ -277,6 +279,8 @@ type StarlingClient interface {
 	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
+	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
+	Fork(context.Context, *v1.ForkRequest) (*v1.ForkResponse, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -646,6 +650,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("TakeSnapshot")),
 			connect.WithClientOptions(opts...),
 		),
+		fork: connect.NewClient[v1.ForkRequest, v1.ForkResponse](
+			httpClient,
+			baseURL+StarlingForkProcedure,
+			connect.WithSchema(starlingMethods.ByName("Fork")),
+			connect.WithClientOptions(opts...),
+		),
 		debug: connect.NewClient[v1.DebugRequest, v1.DebugResponse](
 			httpClient,
 			baseURL+StarlingDebugProcedure,
@@ -716,6 +726,7 @@ type starlingClient struct {
 	backups          *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
 	discardData      *connect.Client[v1.VolumeData, v1.DiscardDataResponse]
 	takeSnapshot     *connect.Client[v1.TakeSnapshotRequest, v1.VolumeSnapshot]
+	fork             *connect.Client[v1.ForkRequest, v1.ForkResponse]
 	debug            *connect.Client[v1.DebugRequest, v1.DebugResponse]
 }
 
@@ -1186,6 +1197,15 @@ func (c *starlingClient) TakeSnapshot(ctx context.Context, req *v1.TakeSnapshotR
 	return nil, err
 }
 
+// Fork calls starling.v1.Starling.Fork.
+func (c *starlingClient) Fork(ctx context.Context, req *v1.ForkRequest) (*v1.ForkResponse, error) {
+	response, err := c.fork.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Debug calls starling.v1.Starling.Debug.
 func (c *starlingClient) Debug(ctx context.Context, req *v1.DebugRequest) (*v1.DebugResponse, error) {
 	response, err := c.debug.CallUnary(ctx, connect.NewRequest(req))
@@ -1312,6 +1332,8 @@ type StarlingHandler interface {
 	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
+	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
+	Fork(context.Context, *v1.ForkRequest) (*v1.ForkResponse, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -1677,6 +1699,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("TakeSnapshot")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingForkHandler := connect.NewUnaryHandlerSimple(
+		StarlingForkProcedure,
+		svc.Fork,
+		connect.WithSchema(starlingMethods.ByName("Fork")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingDebugHandler := connect.NewUnaryHandlerSimple(
 		StarlingDebugProcedure,
 		svc.Debug,
@@ -1803,6 +1831,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingDiscardDataHandler.ServeHTTP(w, r)
 		case StarlingTakeSnapshotProcedure:
 			starlingTakeSnapshotHandler.ServeHTTP(w, r)
+		case StarlingForkProcedure:
+			starlingForkHandler.ServeHTTP(w, r)
 		case StarlingDebugProcedure:
 			starlingDebugHandler.ServeHTTP(w, r)
 		default:
@@ -2048,6 +2078,10 @@ func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.VolumeData)
 
 func (UnimplementedStarlingHandler) TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.TakeSnapshot is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Fork(context.Context, *v1.ForkRequest) (*v1.ForkResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Fork is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error) {

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/volumes"
 )
 
@@ -22,6 +23,12 @@ type Volumes struct{ Core *peer.Driver }
 func (v *Volumes) Known(ctx context.Context, key api.Key) volumes.Known {
 	var k volumes.Known
 	err := v.Core.Query(ctx, func(c *peer.Core) {
+		for _, o := range c.Incarnations(key) {
+			if api.Fields(o.Values()).Bool(volume.FieldDisposable) {
+				k.Disposable += engine.ShortID(o) + " "
+			}
+		}
+
 		switch seen, _ := c.See(key); {
 		case seen.Object == nil || !volume.Is(key):
 		case seen.Object.Deleted:

@@ -65,6 +65,7 @@ var table = map[string]rule{
 	"RollbackWithData": people("changing the cluster", Change, anywhere),
 	"FailRevision":     people("changing the cluster", Change, anywhere),
 	"Update":           people("changing the cluster", Change, named),
+	"Fork":             people("forking a project", Change, anywhere),
 
 	// The replicated state, of which each machine has its own copy.
 	"Get":      people("reading objects", Read, named),
@@ -144,6 +145,7 @@ var ofManagers = map[string]string{
 	"RunOneOff":        "run one-off commands",
 	"FailRevision":     "change the cluster",
 	"Update":           "change the cluster",
+	"Fork":             "fork projects",
 	"Invite":           "invite machines",
 	"DemoteMachine":    "demote machines",
 	"ResetQuorum":      "vote",

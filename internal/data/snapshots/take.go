@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -23,6 +24,8 @@ type Taker struct {
 	TakeOn func(ctx context.Context, machine string, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error)
 	// DiscardOn deletes data on any machine, whatever the caller's rights.
 	DiscardOn func(context.Context, *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error)
+	// Failure words the problem of one volume, with its key, its machine and the cause. Remedy follows all. Both are optional.
+	Failure, Remedy string
 }
 
 // each calls the home of each volume, all at once. It returns the answers in the order of the volumes, with errors as problems.
@@ -80,13 +83,13 @@ func (t Taker) Take(ctx context.Context, p rollback.Plan, prefix string) (taken 
 	if len(p.Takes) == 0 {
 		return nil, nil, nil
 	}
-	if err := snapshotsFailed(t.Estimate(ctx, p)); err != nil { // before any long copy begins
+	if err := t.Failed(t.Estimate(ctx, p)); err != nil { // before any long copy begins
 		return nil, nil, err
 	}
 
 	tag, began := prefix+rand.Text(), time.Now()
 	taken = t.each(ctx, p, tag)
-	if err := snapshotsFailed(taken); err != nil {
+	if err := t.Failed(taken); err != nil {
 		t.Discard(ctx, taken)
 		return nil, nil, err
 	}
@@ -97,18 +100,20 @@ func (t Taker) Take(ctx context.Context, p rollback.Plan, prefix string) (taken 
 	return taken, marks, nil
 }
 
-func snapshotsFailed(list []*apiv1.VolumeSnapshot) error {
+// Failed returns the problems of some snapshots as an error, or nil if they have none.
+func (t Taker) Failed(list []*apiv1.VolumeSnapshot) error {
+	failure := cmp.Or(t.Failure, "can't take a snapshot of %s on %s: %s")
 	var problems []string
 	for _, s := range list {
 		if s.GetProblem() != "" {
-			problems = append(problems, fmt.Sprintf("can't take a snapshot of %s on %s: %s", wire.KeyOf(s.GetKey()), s.GetMachine(), s.GetProblem()))
+			problems = append(problems, fmt.Sprintf(failure, wire.KeyOf(s.GetKey()), s.GetMachine(), s.GetProblem()))
 		}
 	}
 	if len(problems) == 0 {
 		return nil
 	}
 	const remedy = "Nothing was changed. `peer volume discard` makes room. To go on without snapshots, apply or deploy with --snapshot=false"
-	return wire.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), remedy))
+	return wire.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), cmp.Or(t.Remedy, remedy)))
 }
 
 // Discard deletes the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the

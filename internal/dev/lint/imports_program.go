@@ -20,7 +20,7 @@ func daemonRules() []Rule {
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
-			"peer", "peer/engine", "peer/registry", "peer/turn", "internal/spec/grace",
+			"peer", "peer/engine", "peer/registry", "peer/turn", "internal/spec/grace", "internal/spec/fork",
 		}},
 	}
 }
@@ -96,14 +96,14 @@ func serverRules() []Rule {
 			"internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage",
 			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes",
 			"volumes/record",
-			"internal/data/project", "internal/data/updater",
+			"internal/data/project", "internal/data/updater", "internal/spec/fork", "internal/data/forks",
 		}},
 		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
 		{Of: "server/internal/changes", Own: []string{
 			"api", "api/v1", "host", "internal/auth/access", "internal/auth/trail", "internal/machine/sources", "internal/spec/admit",
 			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
 			"internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding",
-			"internal/auth/audit",
+			"internal/auth/audit", "internal/spec/confine",
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",

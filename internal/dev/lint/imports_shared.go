@@ -123,7 +123,9 @@ func dataRules() []Rule {
 		{Of: "internal/data/pair/pairtest", Own: []string{"internal/data/pair"}},
 		{Of: "internal/data/pair", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
 		{Of: "internal/data/pair/drbd", Libraries: system, Own: []string{"internal/data/pair", "netstack", "netstack/linux"}},
-		{Of: "internal/data/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
+		{Of: "internal/data/backups", Own: []string{
+			"api", "api/v1", "kinds/volume", "volumes", "volumes/restic", "host",
+		}},
 		{Of: "internal/data/loss", Own: []string{
 			"api", "internal/diagnose/finding", "internal/spec/lookup", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
 			"internal/spec/grace",
@@ -165,6 +167,16 @@ func helperRules() []Rule {
 		{Of: "internal/spec/revisions", Own: []string{"api", "crdt"}},
 		{Of: "internal/spec/keyfile", Libraries: []string{"golang.org/x/crypto/ssh"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "internal/spec/routing"},
+		{Of: "internal/spec/confine", Own: []string{
+			"api", "host", "internal/diagnose/finding", "internal/spec/fork", "internal/spec/update", "kinds/...", "lifecycle", "peer",
+			"peer/engine",
+		}},
+		{Of: "internal/data/forks", Own: []string{
+			"api", "api/v1", "host", "internal/auth/access", "internal/auth/audit", "internal/auth/trail", "internal/base/wake",
+			"internal/data/project", "internal/data/rollback", "internal/data/snapshots", "internal/machine/sources",
+			"internal/spec/admit", "internal/spec/confine", "internal/spec/fork", "internal/spec/update", "internal/spec/wire",
+			"kinds/...", "lifecycle", "peer", "vault",
+		}},
 		{Of: "internal/spec/update", Own: []string{"api"}},
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},

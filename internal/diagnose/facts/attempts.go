@@ -3,7 +3,9 @@ package facts
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -73,6 +75,9 @@ func (n *Network) attemptOf(a policy.Attempt, from service.Pod, to service.Owner
 	}
 
 	switch {
+	case a.Fenced:
+		facts.Fenced = n.fencedOf(a, from, to)
+
 	case a.Outside:
 		if limiting := policy.Limiting(allows, from, a.To, a.Port); len(limiting) > 0 {
 			facts.Outside = &allow.OutsideRefusal{From: from, To: a.To, Port: a.Port, Limiting: limiting, Repeated: a.Repeated}
@@ -93,4 +98,26 @@ func (n *Network) attemptOf(a policy.Attempt, from service.Pod, to service.Owner
 		facts.Reset = resetBy(to.Service.Key, ports)
 	}
 	return facts
+}
+
+// fencedOf returns the facts of a connection that a fence has refused. It returns nil if that was for a pod of the fork itself, which
+// this machine had not heard of yet, or which is gone.
+func (n *Network) fencedOf(a policy.Attempt, from service.Pod, to service.Owner) *network.Fenced {
+	var key api.Key
+	if to.Pod != nil {
+		key = to.Pod.Key
+	} else if to.Service != nil && !to.Service.Proxy.IsValid() {
+		key = to.Service.Key
+	}
+
+	fenced := &network.Fenced{From: from.Key, Protocol: a.Port.Protocol, Port: a.Port.Port}
+	switch {
+	case key.Namespace == from.Namespace || (to == service.Owner{} && n.Cluster.Contains(a.To)):
+		return nil
+	case key.Namespace != "":
+		fenced.To, fenced.Exit = key.String(), fmt.Sprintf("project/%s:%d", key.Namespace, a.Port.Port)
+	default:
+		fenced.To, fenced.Exit = a.To.String(), netip.AddrPortFrom(a.To, a.Port.Port).String()
+	}
+	return fenced
 }

@@ -42,6 +42,11 @@ func (t *Traffic) checkLookups(ctx context.Context) (list []finding.Finding, err
 			l.Missing = append(l.Missing, network.MissingName(m))
 		}
 	}
+	for key, hosts := range t.Names.Server.FencedHosts(now) {
+		if l := pods[key]; l != nil {
+			l.Fenced = hosts
+		}
+	}
 	for _, n := range t.Names.Server.IPv6Names(now) {
 		if l := pods[n.Pod]; l != nil {
 			l.IPv6Only = append(l.IPv6Only, network.IPv6Name{Name: n.Name, Lookups: n.Lookups, Relayable: n.Relayable})

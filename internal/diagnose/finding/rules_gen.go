@@ -41,6 +41,8 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"AwaitsAnswer", "A server has not answered a pod's data for 50 ms, or for 5 seconds. A subscriber waits too, so only `why` shows that."}},
 	{"Allow", Doc{"ConnectionRefused", "The Allows have refused a pod's connection in the last 2 minutes. Both ends have the finding, if both are pods. A " + "repeated refusal is a warning within the client's namespace."}},
 	{"Pod", Doc{"ConnectionsHeld", "The clients of a server with 20 or more open connections. Only `why` shows that."}},
+	{"Namespace", Doc{"ConnectionFenced", "The fence of a fork has refused a pod's connection in the last 2 minutes."}},
+	{"Namespace", Doc{"NameFenced", "The fence of a fork has refused a pod's lookup of a name outside the cluster in the last 2 minutes."}},
 	{"Pod", Doc{"NameLacksIPv4", "The pod has asked 4 times only for the IPv4 address of a name of the cluster that has only IPv6. Unless that explains a " + "failure, only `why` shows it."}},
 	{"Pod", Doc{"NameNotFound", "The pod has looked up a name that the cluster does not have: 4 times with no pause of 2 minutes, or once if the pod has " + "failed. That explains a failure if a similar name exists, or if the pod has found no other name since. Otherwise only " + "`why` shows it."}},
 	{"Service", Doc{"NoSuchPort", "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding, for 2 minutes."}},

@@ -27,7 +27,7 @@ const (
 	syncTime = 5 * time.Second
 )
 
-// Config configures a [Primary]. All fields but Socket and ListenPort are required.
+// Config configures a [Primary]. All fields but Socket, ListenPort and OpenFence are required.
 type Config struct {
 	Settings
 	// ListenPort is the port of the sockets, if the machine's rules lead there from the port of Address.
@@ -39,7 +39,9 @@ type Config struct {
 	Loaded <-chan struct{}
 	// PodNamespace returns the path of a pod's network namespace.
 	PodNamespace func(podID string) string
-	Log          *slog.Logger
+	// OpenFence is that of [dns.Config].
+	OpenFence func(ctx context.Context, namespace, host string, addresses []netip.Addr) error
+	Log       *slog.Logger
 }
 
 // Primary runs the peer's name server, and keeps the standbys up to date.
@@ -59,7 +61,7 @@ type Primary struct {
 func NewPrimary(cfg Config) (*Primary, error) {
 	upstream := dns.NewForwarder(cfg.Address.Addr(), cfg.Resolvers...)
 	names := cfg.config(cfg.Directory, upstream, cfg.Log)
-	names.PodNamespace, names.ListenPort = cfg.PodNamespace, cfg.ListenPort
+	names.PodNamespace, names.ListenPort, names.OpenFence = cfg.PodNamespace, cfg.ListenPort, cfg.OpenFence
 	server, err := dns.New(names)
 	if err != nil {
 		return nil, err

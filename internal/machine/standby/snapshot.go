@@ -47,13 +47,20 @@ type head struct {
 	Namespaces map[string]string
 }
 
+// noServer is the name server of a fork's pods: a text that can't be dialed. A standby can't open a fence for the addresses of an
+// allowed host, and that of an earlier release would forward all their queries.
+const noServer = "["
+
 // writeSnapshot returns a new file in memory with the current directory.
 func writeSnapshot(cfg Config) (*os.File, error) {
 	all := cfg.Directory.Snapshot()
 	h := head{Settings: cfg.Settings, Synced: all.Synced, Machines: all.Machines, Services: all.Services, Namespaces: map[string]string{}}
-	for _, p := range all.Pods {
+	for i, p := range all.Pods {
 		if len(p.Nameservers) > 0 {
 			h.Namespaces[p.ID] = cfg.PodNamespace(p.ID)
+		}
+		if p.Fenced {
+			all.Pods[i].Nameservers = []string{noServer}
 		}
 	}
 

@@ -226,6 +226,9 @@ func gets(d *lifecycle.Draft, key api.Key, spec api.Fields, source api.Key) bool
 	return uses(d, key.Kind, spec, source) || slices.ContainsFunc(d.Needs(key, spec), declares)
 }
 
+// IsSetting reports whether an object holds settings that all machines obey.
+func IsSetting(key api.Key) bool { return editsSettings(key) != "" }
+
 // editsSettings reports an object that holds settings of the cluster.
 func editsSettings(key api.Key) string {
 	for _, s := range clusterSettings {

@@ -460,6 +460,8 @@ func (v PodSpecVolume) Snapshots() PodSpecVolumeSnapshots {
 func (v PodSpecVolume) Backup() PodSpecVolumeBackup {
 	return newPodSpecVolumeBackup(v.flat, v.at+".backup")
 }
+func (v PodSpecVolume) Disposable() bool    { return v.flat.Bool(v.at + ".disposable") }
+func (v PodSpecVolume) HasDisposable() bool { return v.flat.Has(v.at + ".disposable") }
 
 // PodSpecVolumeSnapshots reads spec.volumes.*.snapshots.
 type PodSpecVolumeSnapshots struct {

@@ -31,6 +31,8 @@ func (v VolumeSpec) Snapshot() bool                 { return api.Fields(v).Bool(
 func (v VolumeSpec) HasSnapshot() bool              { return api.Fields(v).Has("spec.snapshot") }
 func (v VolumeSpec) Snapshots() VolumeSpecSnapshots { return VolumeSpecSnapshots(v) }
 func (v VolumeSpec) Backup() VolumeSpecBackup       { return VolumeSpecBackup(v) }
+func (v VolumeSpec) Disposable() bool               { return api.Fields(v).Bool("spec.disposable") }
+func (v VolumeSpec) HasDisposable() bool            { return api.Fields(v).Has("spec.disposable") }
 func (v VolumeSpec) Owner() string                  { return api.Fields(v).String("spec.owner") }
 func (v VolumeSpec) HasOwner() bool                 { return api.Fields(v).Has("spec.owner") }
 

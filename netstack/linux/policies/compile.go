@@ -39,7 +39,11 @@ func compile(cfg Config, p policy.Plan, hash string) *compiled {
 	c.addMachines(p)
 	c.addPeers(cfg)
 	c.addPods(p)
+	if len(p.Limits.Pods) > 0 || !p.Fences.Empty() {
+		c.addDNS()
+	}
 	c.addLimits(cfg, p)
+	c.addFences(cfg, p.Fences)
 	return c
 }
 

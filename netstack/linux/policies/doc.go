@@ -21,6 +21,9 @@
 //	chain inside    accepts packets to pods, services and the machine's DNS server
 //	chain outside/N/A      accepts what the Allow A of namespace N permits outside
 //	chain limited   records a connection in the sets limited4/… or limited6/…, and refuses it
+//	chain fences    accepts open connections; tries the chain of a pod's fork; sends the rest from set fenced-links to chain fenced
+//	chain fence/N   accepts queries to the machine's DNS server, and tries the fork's chains outside/N/fence.…
+//	chain fenced    like chain limited, with the sets fenced4/… and fenced6/…
 //
 // Chain outgoing knows a pod by its link. What the NAT64 has translated, in the kernel or behind the TUN
 // link, arrives on the NAT64's link instead, and is known by its IPv4 source.

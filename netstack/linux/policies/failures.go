@@ -121,17 +121,19 @@ func (t *Table) Refused() ([]policy.Attempt, error) { return t.attempts(refusals
 // pods have refused.
 func (t *Table) Reset() ([]policy.Attempt, error) { return t.attempts(resets) }
 
-// RefusedOutside is like Refused, for the connections of limited pods to the outside. The source of an IPv4 connection is the
-// pod's address behind this machine.
-func (t *Table) RefusedOutside() ([]policy.Attempt, error) {
-	list6, err6 := t.attempts(limited6)
-	list4, err4 := t.attempts(limited4)
-
-	list := slices.Concat(list6, list4)
-	for i := range list {
-		list[i].Outside = true
+// RefusedOutside is like Refused, for the connections of limited pods to the outside, and those that fences have refused. The source
+// of an IPv4 connection is the pod's address behind this machine.
+func (t *Table) RefusedOutside() (all []policy.Attempt, err error) {
+	for _, record := range []string{limited6, limited4, fenced6, fenced4} {
+		list, failed := t.attempts(record)
+		for _, a := range list {
+			a.Outside = record == limited6 || record == limited4
+			a.Fenced = !a.Outside
+			all = append(all, a)
+		}
+		err = errors.Join(err, failed)
 	}
-	return list, errors.Join(err6, err4)
+	return all, err
 }
 
 func (t *Table) attempts(record string) (list []policy.Attempt, err error) {

@@ -32,15 +32,8 @@ func (c *compiled) addLimits(cfg Config, p policy.Plan) {
 		return
 	}
 
-	const dnsPort = 53
-	dns := []policy.Port{{Protocol: netstack.ProtocolTCP, Port: dnsPort}, {Protocol: netstack.ProtocolUDP, Port: dnsPort}}
-	c.addSet(dnsSet, portType(), portElements(dns))
 	c.addInside(cfg, len(p.Beyond) > 0)
-
-	c.addChain(limitChain)
-	c.addRecord(limitChain, limited6, familyIPv6, loadKey(nft.Source6, nft.Destination6, nft.Port))
-	c.addRecord(limitChain, limited4, familyIPv4, loadKey4())
-	c.refuse(limitChain, "to the outside that no Allow names")
+	c.addRefusing(limitChain, limited6, limited4, "to the outside that no Allow names")
 
 	for _, r := range p.Limits.Rules {
 		c.addOutsideRule(r)
@@ -59,6 +52,21 @@ func (c *compiled) addLimits(cfg Config, p policy.Plan) {
 		c.addRule(outgoingChain, "an unknown address of the NAT64 may be a limited pod's",
 			comesBy(netstack.TranslatorLink), nft.Family(unix.NFPROTO_IPV4), unknown, verdict(expr.VerdictDrop, ""))
 	}
+}
+
+// addDNS adds the set of the name servers' ports.
+func (c *compiled) addDNS() {
+	const dnsPort = 53
+	dns := []policy.Port{{Protocol: netstack.ProtocolTCP, Port: dnsPort}, {Protocol: netstack.ProtocolUDP, Port: dnsPort}}
+	c.addSet(dnsSet, portType(), portElements(dns))
+}
+
+// addRefusing adds a chain that notes each connection in the record of its family, and refuses it.
+func (c *compiled) addRefusing(chain, record6, record4, why string) {
+	c.addChain(chain)
+	c.addRecord(chain, record6, familyIPv6, loadKey(nft.Source6, nft.Destination6, nft.Port))
+	c.addRecord(chain, record4, familyIPv4, loadKey4())
+	c.refuse(chain, why)
 }
 
 // addInside adds the chain that accepts what no limit covers. It returns for the rest, which includes the machines.

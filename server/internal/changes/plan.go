@@ -22,6 +22,10 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 	if fault != nil {
 		return nil, wire.Error(fault)
 	}
+	set, confined, err := w.confine(ctx, set)
+	if err != nil {
+		return nil, err
+	}
 	prepared, err := w.prepare(ctx, set.Edits, admit.Plan)
 	if err != nil {
 		return nil, wire.Error(err)
@@ -53,7 +57,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 			return nil
 		})
 	})
-	out.Warnings = slices.Concat(warnings, prepared.Notes, wanted.Warnings)
+	out.Warnings = slices.Concat(confined.Notes, warnings, prepared.Notes, wanted.Warnings)
 	out.Snapshots = w.Snapshots.Estimate(ctx, wanted)
 	return out, nil
 }

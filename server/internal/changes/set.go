@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
@@ -17,6 +18,10 @@ type Set struct {
 	Mode    admit.Mode
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
+
+	// Confined means that the edits are as forks may have them. Implied lists the forks' Namespaces whose edits take no right.
+	Confined bool
+	Implied  []api.Key
 
 	Snapshots Snapshots
 	// TagPrefix begins the tags of the snapshots. It is empty for those of people.

@@ -30,7 +30,7 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 		return p, err
 	}
 
-	author, err := w.authorize(ctx, set.Author, set.Edits)
+	author, err := w.authorize(ctx, set, set.Edits)
 	if err != nil {
 		return p, err
 	}

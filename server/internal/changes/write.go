@@ -3,6 +3,7 @@ package changes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -12,6 +13,7 @@ import (
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -41,8 +43,30 @@ type Writer struct {
 	Warn func(lifecycle.Edited) []string
 }
 
-// Write takes a change set through its stages. If one fails, nothing is written, and the snapshots are discarded.
-func (w Writer) Write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, err error) {
+// Write confines a change set if it is for a fork, and takes it through the stages of write. If one fails, nothing
+// is written, and the snapshots are discarded.
+func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error) {
+	// A question to the core takes as long as a write. So a set that can be repeated without cost first assumes that it is for no fork.
+	if set.Confined || set.isCheap() {
+		out, err := w.write(ctx, set)
+		if !errors.Is(err, errUnconfined) {
+			return out, err
+		}
+	}
+
+	set, confined, err := w.confine(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	out, err := w.write(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	out.Warnings = slices.Concat(confined.Notes, out.Warnings, w.extend(ctx, set.Author, confined.Extension))
+	return out, nil
+}
+
+func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, err error) {
 	// 1. Choose the snapshots, and take all or none. The change set records them.
 	wanted, err := w.chooseSnapshots(ctx, set)
 	if err != nil {
@@ -65,7 +89,7 @@ func (w Writer) Write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 			return nil, err
 		}
 	}
-	author, err := w.authorize(ctx, set.Author, edits)
+	author, err := w.authorize(ctx, set, edits)
 	if err != nil {
 		return nil, err
 	}
@@ -98,8 +122,9 @@ func (w Writer) Write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 }
 
 // authorize returns the author for the history. It fails unless the caller's roles permit the edits.
-func (w Writer) authorize(ctx context.Context, by string, edits []peer.Edit) (string, error) {
-	author, fault := w.Authors.Of(ctx, by)
+func (w Writer) authorize(ctx context.Context, set Set, edits []peer.Edit) (string, error) {
+	author, fault := w.Authors.Of(ctx, set.Author)
+	edits = slices.DeleteFunc(slices.Clone(edits), func(e peer.Edit) bool { return slices.Contains(set.Implied, e.Key) })
 	if fault = cmp.Or(fault, access.CallerOf(ctx).MayEdit(edits)); fault != nil {
 		return "", wire.Error(fault)
 	}
@@ -122,6 +147,9 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
 			refusal = w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits)
+			if !set.Confined && confine.Applies(c.Cluster(nil), p.Edits) {
+				refusal = errUnconfined
+			}
 			return refusal == nil && look(c)
 		}
 		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Look: permitted})
@@ -132,6 +160,9 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 	})
 	if err != nil {
 		return nil, wire.Error(err)
+	}
+	if a.Err == errUnconfined {
+		return nil, errUnconfined
 	}
 	if a.Err != nil {
 		w.discard(ctx, p.Items)

@@ -87,19 +87,10 @@ func isServing(c *peer.Core, key api.Key) bool {
 	return ok && pod.Serving(seen.Object, seen.Kind.Graph)
 }
 
-// follow gives the model the machine of a pod, and its digest if both name one tag, which may have moved since. It does not believe a
-// member's report of the digest.
+// follow gives the model the machine of a pod, and its digest.
 func (m *model) follow(p *lifecycle.Object) {
 	m.Machine = machineOf(p)
-
-	at := api.Child("spec.containers", m.Container)
-	image, pulled := m.Spec.String(at+".image"), p.Results["image"]
-	digest := api.Fields(pulled.Outputs).String(api.Child("status.images", m.Container))
-	resolved := api.Fields(pulled.Outputs).String(api.Child("status.resolved", m.Container))
-	if digest != "" && !pulled.Untrusted && strings.HasPrefix(resolved, image+" ") && !strings.Contains(image, "@") {
-		m.Spec[at+".image"] = api.Str(image + "@" + digest)
-		delete(m.Spec, at+".refresh")
-	}
+	pod.PinImage(m.Spec, m.Container, p)
 }
 
 func machineOf(p *lifecycle.Object) string {

@@ -73,7 +73,7 @@ func addCommands(c *command.Parts, root *cobra.Command) {
 		inspect.StatusCommand(c), inspect.WhyCommand(c), containers.LogsCommand(c), specs.RollbackCommand(c), dashboard.Command(c, runLine))
 	command.AddGroup(root, "Workload",
 		containers.WithLike(c, workloads.RunCommand(c)), specs.EditCommand(c), specs.DeleteCommand(c), specs.UpdateCommand(c),
-		workloads.RestartCommand(c), workloads.StopCommand(c), workloads.StartCommand(c), workloads.MaintenanceCommand(c),
+		specs.ForkCommand(c), workloads.RestartCommand(c), workloads.StopCommand(c), workloads.StartCommand(c), workloads.MaintenanceCommand(c),
 		workloads.SwitchCommand(c), workloads.RollCommand(c), workloads.WaitCommand(c), withList(c, workloads.JobCommand(c)))
 	command.AddGroup(root, "Container",
 		containers.ExecCommand(c), containers.CopyCommand(c), containers.ForwardCommand(c), inspect.TopCommand(c))

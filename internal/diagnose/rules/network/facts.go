@@ -56,6 +56,8 @@ type Lookups struct {
 	Servers  map[string]time.Duration
 	Missing  []MissingName
 	IPv6Only []IPv6Name
+	// Fenced lists the names that the fence of its fork has refused, sorted.
+	Fenced []string
 }
 
 // MissingName has the fields of dns.MissingName, which explains them.
@@ -80,6 +82,14 @@ type Attempt struct {
 	Refusal *allow.Refusal
 	Outside *allow.OutsideRefusal
 	Reset   *Reset
+	Fenced  *Fenced
+}
+
+// Fenced is a connection that the fence of a fork has refused. To is an object or an address, and Exit the value of --allow for it.
+type Fenced struct {
+	From               api.Key
+	To, Exit, Protocol string
+	Port               uint16
 }
 
 // Reset is a TCP connection that a service or a ready pod has refused more than once. Declared lists the ports of that, sorted.

@@ -7,6 +7,7 @@ import "starling.dev/starling/internal/diagnose/rules"
 // AttemptRules holds the rules over [Attempt].
 var AttemptRules = rules.Set[Attempt]{
 	connectionRefused,
+	fencedConnection,
 	noSuchPort,
 }
 
@@ -18,6 +19,7 @@ var ConnectionsRules = rules.Set[Connections]{
 
 // LookupsRules holds the rules over [Lookups].
 var LookupsRules = rules.Set[Lookups]{
+	fencedLookup,
 	nameLacksIPv4,
 	nameNotFound,
 	namesUsed,

@@ -1,0 +1,75 @@
+package forks
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/wake"
+	projects "starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/confine"
+	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/peer"
+)
+
+// Author names the expiry in histories. No user can have such a name.
+const Author = "loop-fork"
+
+// Expiry deletes the forks whose time is over, while its machine is the first reachable voter.
+type Expiry struct {
+	Read sources.Read
+	// Commit writes a change, if a majority of the voters has the same revisions of some objects as this machine.
+	Commit func(ctx context.Context, change projects.Change, basis []api.Key) error
+	Log    *slog.Logger
+}
+
+// Run runs rounds until the context ends. While no fork has an end, it waits for the core's next turn.
+func (e Expiry) Run(ctx context.Context, turned func() <-chan struct{}) error {
+	const pause = 5 * time.Second
+	for wake.After(ctx, pause) {
+		next := turned()
+		if !e.round(ctx) && !wake.On(ctx, next) {
+			break
+		}
+	}
+	return nil
+}
+
+// round deletes the forks that are due, and reports whether any has an end. A deletion that fails is retried.
+func (e Expiry) round(ctx context.Context) (waits bool) {
+	due := map[api.Key]projects.Change{}
+	_ = e.Read(ctx, func(c *peer.Core) *api.Error { // it fails only when the peer stops
+		for _, o := range c.Objects(fork.Key("").Kind) {
+			f, isFork := fork.Of(c.Cluster(nil), o.Key.Name)
+			if !isFork || f.Lifetime == 0 {
+				continue
+			}
+
+			waits = true
+			if c.Cluster(nil).Now().After(f.Ends) && c.Synced() && projects.Leads(c) {
+				due[o.Key] = deletion(c, f)
+			}
+		}
+		return nil
+	})
+
+	for key, change := range due {
+		if err := e.Commit(ctx, change, []api.Key{key}); err != nil && ctx.Err() == nil {
+			e.Log.Warn("can't delete a fork whose time is over", "fork", key.Name, "error", err)
+		}
+	}
+	return waits
+}
+
+// deletion returns the change that deletes a fork with its data. It fails if the fork has been extended or lifted meanwhile.
+func deletion(c *peer.Core, f fork.Fork) projects.Change {
+	change := projects.Change{Message: "the fork's time is over"}
+	for _, o := range confine.Objects(c, f.Name) {
+		change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: o.Key})
+	}
+	namespace, _ := c.See(fork.Key(f.Name))
+	change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: fork.Key(f.Name), Base: namespace.Folded.Heads()[0]})
+	return change
+}

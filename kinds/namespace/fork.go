@@ -1,0 +1,43 @@
+package namespace
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/features"
+)
+
+var forkFields = []api.Field{
+	{Path: fork.FieldSource, Type: api.TypeString, Since: features.Forks,
+		Doc: "The project that the fork is a copy of."},
+	{Path: fork.FieldHosts, Type: api.TypeStrings, Since: features.Forks,
+		Doc: "The hosts of its sites, each as SOURCE-HOST=HOST. The source's host * is that of a site without hosts. A site with none " +
+			"of these is left out, unless it is internal."},
+	{Path: fork.FieldPublic, Type: api.TypeBool, Since: features.Forks,
+		Doc: "Whether its sites admit visitors without the password of the user " + fork.LoginUser + " in the secret " +
+			fork.LoginSecret + ". That password replaces the site's own auth.basic."},
+	{Path: fork.FieldAllow, Type: api.TypeStrings, Since: features.Forks,
+		Doc: "The destinations that its pods may reach: hosts, also as *.example.com or *, addresses, ranges, and project/NAME, each " +
+			"with an optional :PORT. Only the hosts resolve outside the cluster. A host opens the addresses that a pod has looked up " +
+			"for it, with all else that they serve. Each stays open for at least an hour, or until the peer restarts; while that is " +
+			"away, no such name resolves. No range leads to pods, but one with a machine's address leads to its sites and " +
+			"published ports. Allows still apply."},
+	{Path: fork.FieldSleep, Type: api.TypeDuration, Since: features.Forks,
+		Doc: "The spec.sleep of its deployments that have ports, and none of their own."},
+	{Path: fork.FieldLifetime, Type: api.TypeDuration, Since: features.Forks,
+		Doc: "How long it lasts after the last apply, deploy or `peer fork`."},
+	{Path: fork.FieldEnds, Type: api.TypeTime, Since: features.Forks,
+		Doc: "When it is deleted with its data. That needs a majority of the voters, and follows the clock of the first one."},
+}
+
+var forkGroup = api.Group{Path: fork.Group,
+	Doc: "Makes the namespace a fork. Only `peer fork` changes these fields, and the Namespace goes with the fork's last object. " +
+		"Its pods reach only each other, its internal sites, and the destinations of allow. " +
+		"Each spec that is written to it loses what the fence can't cover: host, interfaces, routes, nameservers, devices, cdi, " +
+		"privileged, anySyscall, setuid, added capabilities, rtprio, and references to objects of other namespaces. It also loses " +
+		"schedules, updates, access, published ports, pools, links, backups, copies, failover, a site's dns, tls.acme.dns, " +
+		"tls.default and canonicalHost, and ipv4: clat becomes masquerade. " +
+		"Shares and writable directories of machines become empty volumes. Read-only ones stay, except for the usual places of " +
+		"sockets; a socket elsewhere in one leads past the fence. Alerts and objects of custom kinds are left out. " +
+		"The names of the source's services are rewritten where they end in .svc or .pod, follow // or @, or are a whole value, " +
+		"but not in a config's files. The machines send no alerts about it, and don't ship its logs. They still pull its " +
+		"images, order its certificates, and run the cluster's custom steps for it."}

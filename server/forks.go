@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/data/backups"
+	"starling.dev/starling/internal/data/forks"
+	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/server/internal/changes"
+	"starling.dev/starling/volumes"
+)
+
+// Fork makes a fenced copy of a project, or changes one.
+func (s *Server) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkResponse, error) {
+	setOf := func(c forks.Change) changes.Set {
+		return changes.Set{Author: c.Author, Message: c.Message, Edits: c.Edits, Confined: true, Implied: []api.Key{fork.Key(c.Fork)}}
+	}
+	forker := forks.Forker{
+		Read: s.read, Snapshots: s.changes.Snapshots, Vault: s.cfg.Vault, Privileges: s.privileges, Trail: s.trail,
+		Plan: func(ctx context.Context, c forks.Change) (*apiv1.PlanResponse, error) {
+			return s.changes.Plan(ctx, setOf(c))
+		},
+		Write: func(ctx context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
+			return s.changes.Write(ctx, setOf(c))
+		},
+	}
+	return forker.Fork(ctx, req)
+}
+
+// ExpireForks deletes the forks whose time is over, until the context ends.
+func ExpireForks(ctx context.Context, s *Server) error {
+	commit := func(ctx context.Context, change project.Change, basis []api.Key) error {
+		return Commit(ctx, s, forks.Author, change, basis)
+	}
+	return forks.Expiry{Read: s.read, Commit: commit, Log: s.cfg.Logger}.Run(ctx, s.cfg.Driver.Turned)
+}
+
+// copyForFork copies the data of a volume for a fork, on this machine, or says what that would cost.
+func (s *Server) copyForFork(ctx context.Context, key api.Key, req *apiv1.TakeSnapshotRequest) (out *apiv1.VolumeSnapshot, err error) {
+	if err := api.CheckName(req.GetFork()); err != nil || req.GetFork() == key.Namespace {
+		return nil, api.Errorf(api.Invalid, "%q can't be a fork of %s", req.GetFork(), key.Namespace)
+	}
+
+	into := api.Key{Kind: key.Kind, Namespace: req.GetFork(), Name: key.Name}
+	out = &apiv1.VolumeSnapshot{}
+	if req.GetFromBackup() {
+		out, err = backups.ForFork(ctx, s.cfg.Volumes, key, into, req)
+	} else if req.GetTag() != "" {
+		kept, failed := volumes.ForkSnapshot(ctx, s.cfg.Volumes, key, into, req.GetTag())
+		out.Name, out.TimeMs, err = kept.Name, kept.Time.UnixMilli(), failed
+	}
+
+	if err == nil && req.GetTag() == "" {
+		cost := volumes.ForkCost(ctx, s.cfg.Volumes, key)
+		out.Used, out.Copied, out.Needs, out.Spare = cost.Used, cost.Copied, cost.Needs, cost.Spare
+	}
+	return out, err
+}

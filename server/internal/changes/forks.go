@@ -1,0 +1,46 @@
+package changes
+
+import (
+	"context"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/confine"
+	"starling.dev/starling/peer"
+)
+
+// errUnconfined is the core's answer to a change set that turns out to be for a fork.
+var errUnconfined = api.Errorf(api.Conflict, "the change set is for a fork")
+
+// isCheap reports whether the stages before the core's neither take snapshots nor store secrets.
+func (s Set) isCheap() bool {
+	hasWorkloads := slices.ContainsFunc(s.Edits, func(e peer.Edit) bool { return rollback.IsWorkload(e.Key) })
+	return s.Snapshots != AllSnapshots && !hasWorkloads && !admit.Seals(s.Edits)
+}
+
+// confine returns a change set as forks may have it.
+func (w Writer) confine(ctx context.Context, set Set) (_ Set, r confine.Result, err error) {
+	if set.Confined {
+		return set, r, nil
+	}
+	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
+		r, fault = confine.Edits(c, set.Edits)
+		return fault
+	})
+	set.Edits, set.Implied, set.Confined = r.Edits, r.Implied, true
+	return set, r, err
+}
+
+// extend writes the new ends of forks, and returns a warning if that fails. They are a change set of their own, which no rollback undoes.
+func (w Writer) extend(ctx context.Context, author string, edits []peer.Edit) (warnings []string) {
+	for _, e := range edits {
+		set := Set{Author: author, Message: "extend the fork", Edits: []peer.Edit{e}, Confined: true, Implied: []api.Key{e.Key}}
+		if _, err := w.write(context.WithoutCancel(ctx), set); err != nil {
+			warnings = append(warnings, "the fork "+e.Key.Name+" keeps its earlier end: "+rpc.Message(err))
+		}
+	}
+	return warnings
+}
