@@ -45,7 +45,8 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	d.podSockets, d.logs = d.newPodSockets(), d.newLogStore()
 	cfg := oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
-		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile, LogOpened: d.logs.Opened, KeepLogs: d.logs.Keep,
+		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile,
+		BeginLogs: d.logs.Begin, LogOpened: d.logs.Opened, KeepLogs: d.logs.Keep,
 		Sources: imagestore.Sources{
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.Login, Settings: d.puller.RegistrySettings,
 			Loaded: d.puller.ImageLoaded, Members: d.mesh.ImageMembers, Untrusted: d.mesh.IsMember,

@@ -48,6 +48,8 @@ type Config struct {
 	// CheckMount returns an error if access to the source of a mount would block. It is asked before a container starts, and
 	// before files are copied there. Optional.
 	CheckMount func(ctx context.Context, source string) error
+	// BeginLogs is called before a container is made, with the directory of its pod's logs. An error fails the start. Optional.
+	BeginLogs func(ctx context.Context, podID, dir string) error
 	// LogOpened is called when a container is about to start, once the directory of its log exists. Optional.
 	LogOpened func()
 	// KeepLogs is called before a pod's files are removed, and may move the directory of its logs elsewhere. The pod has an ID, and

@@ -76,6 +76,11 @@ func (c *Containers) create(
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
 		return nil, fmt.Errorf("make the container's log directory: %w", err)
 	}
+	if c.cfg.BeginLogs != nil {
+		if err := c.cfg.BeginLogs(ctx, pod.ID, c.logDir(pod.ID, "")); err != nil {
+			return nil, fmt.Errorf("prepare the pod's log directory: %w", err)
+		}
+	}
 	if c.cfg.LogOpened != nil {
 		c.cfg.LogOpened()
 	}

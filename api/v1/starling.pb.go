@@ -4607,10 +4607,11 @@ type Summary struct {
 	// The state in plain words, for people. That of an app is ready, starting, updating, paused, degraded, failing, blocked,
 	// not serving, rolled back, asleep, stopping, stopped or deleting; that of a job also scheduled, running, completed or failed.
 	// There are others, such as "ready with warning". Older peers set neither urls nor any field after it.
-	State         string   `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`
-	Ready         uint32   `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`   // the pods that are ready, of any revision
-	Wanted        uint32   `protobuf:"varint,7,opt,name=wanted,proto3" json:"wanted,omitempty"` // the pods that should be; 0 for a job
-	Images        []string `protobuf:"bytes,8,rep,name=images,proto3" json:"images,omitempty"`
+	State         string    `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`
+	Ready         uint32    `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`   // the pods that are ready, of any revision
+	Wanted        uint32    `protobuf:"varint,7,opt,name=wanted,proto3" json:"wanted,omitempty"` // the pods that should be; 0 for a job
+	Images        []string  `protobuf:"bytes,8,rep,name=images,proto3" json:"images,omitempty"`
+	Fork          *ForkInfo `protobuf:"bytes,9,opt,name=fork,proto3" json:"fork,omitempty"` // of a workload in a fork
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4701,6 +4702,74 @@ func (x *Summary) GetImages() []string {
 	return nil
 }
 
+func (x *Summary) GetFork() *ForkInfo {
+	if x != nil {
+		return x.Fork
+	}
+	return nil
+}
+
+// ForkInfo describes the fork that a project is.
+type ForkInfo struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	EndsMs        int64                  `protobuf:"varint,2,opt,name=ends_ms,json=endsMs,proto3" json:"ends_ms,omitempty"` // when it is deleted; 0 for never
+	Allow         []string               `protobuf:"bytes,3,rep,name=allow,proto3" json:"allow,omitempty"`                  // the destinations that its pods may reach
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForkInfo) Reset() {
+	*x = ForkInfo{}
+	mi := &file_starling_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForkInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForkInfo) ProtoMessage() {}
+
+func (x *ForkInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForkInfo.ProtoReflect.Descriptor instead.
+func (*ForkInfo) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *ForkInfo) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ForkInfo) GetEndsMs() int64 {
+	if x != nil {
+		return x.EndsMs
+	}
+	return 0
+}
+
+func (x *ForkInfo) GetAllow() []string {
+	if x != nil {
+		return x.Allow
+	}
+	return nil
+}
+
 // PodGroup counts the pods of a workload that are in the same state.
 type PodGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4716,7 +4785,7 @@ type PodGroup struct {
 
 func (x *PodGroup) Reset() {
 	*x = PodGroup{}
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4728,7 +4797,7 @@ func (x *PodGroup) String() string {
 func (*PodGroup) ProtoMessage() {}
 
 func (x *PodGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4741,7 +4810,7 @@ func (x *PodGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodGroup.ProtoReflect.Descriptor instead.
 func (*PodGroup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{55}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PodGroup) GetVerdict() string {
@@ -4798,7 +4867,7 @@ type GroupedPod struct {
 
 func (x *GroupedPod) Reset() {
 	*x = GroupedPod{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4810,7 +4879,7 @@ func (x *GroupedPod) String() string {
 func (*GroupedPod) ProtoMessage() {}
 
 func (x *GroupedPod) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4823,7 +4892,7 @@ func (x *GroupedPod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupedPod.ProtoReflect.Descriptor instead.
 func (*GroupedPod) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *GroupedPod) GetName() string {
@@ -4869,7 +4938,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +4950,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +4963,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Problem) GetId() string {
@@ -4961,7 +5030,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4973,7 +5042,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4986,7 +5055,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *LogsRequest) GetKey() *Key {
@@ -5081,7 +5150,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5093,7 +5162,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5106,7 +5175,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *LogLine) GetTimeNs() int64 {
@@ -5173,7 +5242,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5254,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5267,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -5256,7 +5325,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5268,7 +5337,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5281,7 +5350,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -5366,7 +5435,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5378,7 +5447,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5391,7 +5460,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -5432,7 +5501,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5444,7 +5513,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5457,7 +5526,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -5484,7 +5553,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5496,7 +5565,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5509,7 +5578,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -5541,7 +5610,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5553,7 +5622,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5566,7 +5635,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -5623,7 +5692,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5635,7 +5704,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5648,7 +5717,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -5687,7 +5756,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5768,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +5781,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 type MachineInfo struct {
@@ -5741,7 +5810,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5753,7 +5822,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5766,7 +5835,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -5906,7 +5975,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5918,7 +5987,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5931,7 +6000,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -5967,7 +6036,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5979,7 +6048,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5992,7 +6061,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -6036,7 +6105,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6048,7 +6117,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6061,7 +6130,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -6111,7 +6180,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6123,7 +6192,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6136,7 +6205,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -6176,7 +6245,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6188,7 +6257,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6201,7 +6270,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -6221,7 +6290,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6302,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6315,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -6273,7 +6342,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6285,7 +6354,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6298,7 +6367,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -6323,7 +6392,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6335,7 +6404,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6348,7 +6417,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 type ResetQuorumResponse struct {
@@ -6360,7 +6429,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6372,7 +6441,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6385,7 +6454,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -6404,7 +6473,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6416,7 +6485,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6429,7 +6498,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -6448,7 +6517,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6460,7 +6529,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6473,7 +6542,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -6492,7 +6561,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6504,7 +6573,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6517,7 +6586,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -6536,7 +6605,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6548,7 +6617,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6561,7 +6630,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -6579,7 +6648,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6591,7 +6660,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6604,7 +6673,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 type Image struct {
@@ -6621,7 +6690,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6633,7 +6702,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6646,7 +6715,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Image) GetName() string {
@@ -6701,7 +6770,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6713,7 +6782,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6726,7 +6795,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -6752,7 +6821,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6764,7 +6833,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6777,7 +6846,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -6808,7 +6877,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6820,7 +6889,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6833,7 +6902,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -6931,7 +7000,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6943,7 +7012,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6956,7 +7025,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -7035,7 +7104,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7047,7 +7116,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7060,7 +7129,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -7108,7 +7177,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7120,7 +7189,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7133,7 +7202,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -7163,7 +7232,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7175,7 +7244,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7188,7 +7257,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -7238,7 +7307,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7250,7 +7319,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7263,7 +7332,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Series) GetName() string {
@@ -7293,7 +7362,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7305,7 +7374,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7318,7 +7387,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -7364,7 +7433,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7376,7 +7445,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7389,7 +7458,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -7459,7 +7528,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +7540,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +7553,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -7573,7 +7642,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7585,7 +7654,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7598,7 +7667,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -7658,7 +7727,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7670,7 +7739,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7683,7 +7752,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -7711,7 +7780,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7723,7 +7792,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7736,7 +7805,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Finding) GetWhat() string {
@@ -7855,7 +7924,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7867,7 +7936,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7880,7 +7949,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -7917,7 +7986,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7929,7 +7998,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7942,7 +8011,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -7990,7 +8059,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8002,7 +8071,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8015,7 +8084,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -8040,7 +8109,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8052,7 +8121,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8065,7 +8134,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 type DebugResponse struct {
@@ -8079,7 +8148,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8091,7 +8160,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8104,7 +8173,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -8138,7 +8207,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8150,7 +8219,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8163,7 +8232,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -8210,7 +8279,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8222,7 +8291,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8235,7 +8304,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *LoopStep) GetName() string {
@@ -8408,7 +8477,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8420,7 +8489,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8433,7 +8502,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *StepCall) GetSession() string {
@@ -8544,7 +8613,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8556,7 +8625,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8569,7 +8638,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *StepResult) GetSession() string {
@@ -8646,7 +8715,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8658,7 +8727,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8671,7 +8740,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -8696,7 +8765,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8708,7 +8777,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8721,7 +8790,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 type ExplainRequest struct {
@@ -8734,7 +8803,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8746,7 +8815,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8759,7 +8828,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -8789,7 +8858,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8801,7 +8870,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8814,7 +8883,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -8862,7 +8931,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8874,7 +8943,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8887,7 +8956,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -8916,7 +8985,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8928,7 +8997,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8941,7 +9010,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -8983,7 +9052,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8995,7 +9064,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9008,7 +9077,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Release) GetVersion() string {
@@ -9040,7 +9109,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9052,7 +9121,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9065,7 +9134,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 type HealthResponse struct {
@@ -9079,7 +9148,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9091,7 +9160,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9104,7 +9173,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -9139,7 +9208,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9151,7 +9220,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9164,7 +9233,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Check) GetFault() string {
@@ -9196,7 +9265,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9208,7 +9277,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9221,7 +9290,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 type RevealRequest struct {
@@ -9235,7 +9304,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9247,7 +9316,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9260,7 +9329,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -9293,7 +9362,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9305,7 +9374,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9318,7 +9387,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -9340,7 +9409,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9352,7 +9421,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9365,7 +9434,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -9408,7 +9477,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9420,7 +9489,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9433,7 +9502,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -9474,7 +9543,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9486,7 +9555,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9499,7 +9568,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -9525,7 +9594,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9537,7 +9606,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9550,7 +9619,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -9568,7 +9637,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9580,7 +9649,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9593,7 +9662,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{124}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 type VolumesResponse struct {
@@ -9606,7 +9675,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9618,7 +9687,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9631,7 +9700,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{125}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -9672,7 +9741,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9684,7 +9753,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9697,7 +9766,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{126}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -9819,7 +9888,7 @@ type TakeSnapshotRequest struct {
 
 func (x *TakeSnapshotRequest) Reset() {
 	*x = TakeSnapshotRequest{}
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9831,7 +9900,7 @@ func (x *TakeSnapshotRequest) String() string {
 func (*TakeSnapshotRequest) ProtoMessage() {}
 
 func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9844,7 +9913,7 @@ func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*TakeSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{127}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *TakeSnapshotRequest) GetKey() *Key {
@@ -9904,7 +9973,7 @@ type ForkRequest struct {
 
 func (x *ForkRequest) Reset() {
 	*x = ForkRequest{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9916,7 +9985,7 @@ func (x *ForkRequest) String() string {
 func (*ForkRequest) ProtoMessage() {}
 
 func (x *ForkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9929,7 +9998,7 @@ func (x *ForkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkRequest.ProtoReflect.Descriptor instead.
 func (*ForkRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ForkRequest) GetSource() string {
@@ -10038,7 +10107,7 @@ type ForkResponse struct {
 
 func (x *ForkResponse) Reset() {
 	*x = ForkResponse{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10050,7 +10119,7 @@ func (x *ForkResponse) String() string {
 func (*ForkResponse) ProtoMessage() {}
 
 func (x *ForkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10063,7 +10132,7 @@ func (x *ForkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkResponse.ProtoReflect.Descriptor instead.
 func (*ForkResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ForkResponse) GetExisted() bool {
@@ -10134,7 +10203,7 @@ type VolumeSnapshot struct {
 
 func (x *VolumeSnapshot) Reset() {
 	*x = VolumeSnapshot{}
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10146,7 +10215,7 @@ func (x *VolumeSnapshot) String() string {
 func (*VolumeSnapshot) ProtoMessage() {}
 
 func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10159,7 +10228,7 @@ func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
 func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{130}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *VolumeSnapshot) GetKey() *Key {
@@ -10240,7 +10309,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10252,7 +10321,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10265,7 +10334,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{131}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 type BackupsRequest struct {
@@ -10281,7 +10350,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10293,7 +10362,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10306,7 +10375,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10354,7 +10423,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10366,7 +10435,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10379,7 +10448,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -10407,7 +10476,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10419,7 +10488,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10432,7 +10501,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -10466,7 +10535,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10478,7 +10547,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10491,7 +10560,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *UserRole) GetRole() string {
@@ -10519,7 +10588,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10531,7 +10600,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10544,7 +10613,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -10585,7 +10654,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10597,7 +10666,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10610,7 +10679,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -10688,7 +10757,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10700,7 +10769,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10713,7 +10782,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -10760,7 +10829,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10772,7 +10841,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10785,7 +10854,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *UserInfo) GetName() string {
@@ -10852,7 +10921,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10864,7 +10933,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10877,7 +10946,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 type UsersResponse struct {
@@ -10891,7 +10960,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10903,7 +10972,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10916,7 +10985,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -10954,7 +11023,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10966,7 +11035,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10979,7 +11048,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11028,7 +11097,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11040,7 +11109,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11053,7 +11122,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11086,7 +11155,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11098,7 +11167,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11111,7 +11180,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11129,7 +11198,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11141,7 +11210,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11154,7 +11223,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 type WakePodRequest struct {
@@ -11167,7 +11236,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11179,7 +11248,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11192,7 +11261,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11217,7 +11286,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11229,7 +11298,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11242,7 +11311,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -11666,7 +11735,7 @@ const file_starling_proto_rawDesc = "" +
 	"\rmore_problems\x18\x03 \x01(\rR\fmoreProblems\x124\n" +
 	"\bmachines\x18\x04 \x03(\v2\x18.starling.v1.MachineInfoR\bmachines\x12%\n" +
 	"\x04view\x18\x05 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x18\n" +
-	"\apartial\x18\x06 \x01(\bR\apartial\"\xed\x01\n" +
+	"\apartial\x18\x06 \x01(\bR\apartial\"\x98\x02\n" +
 	"\aSummary\x12+\n" +
 	"\x06object\x18\x01 \x01(\v2\x13.starling.v1.ObjectR\x06object\x12\x1a\n" +
 	"\bseverity\x18\x02 \x01(\tR\bseverity\x12)\n" +
@@ -11675,7 +11744,12 @@ const file_starling_proto_rawDesc = "" +
 	"\x05state\x18\x05 \x01(\tR\x05state\x12\x14\n" +
 	"\x05ready\x18\x06 \x01(\rR\x05ready\x12\x16\n" +
 	"\x06wanted\x18\a \x01(\rR\x06wanted\x12\x16\n" +
-	"\x06images\x18\b \x03(\tR\x06images\"\xb7\x01\n" +
+	"\x06images\x18\b \x03(\tR\x06images\x12)\n" +
+	"\x04fork\x18\t \x01(\v2\x15.starling.v1.ForkInfoR\x04fork\"Q\n" +
+	"\bForkInfo\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x17\n" +
+	"\aends_ms\x18\x02 \x01(\x03R\x06endsMs\x12\x14\n" +
+	"\x05allow\x18\x03 \x03(\tR\x05allow\"\xb7\x01\n" +
 	"\bPodGroup\x12\x18\n" +
 	"\averdict\x18\x01 \x01(\tR\averdict\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x1a\n" +
@@ -12342,7 +12416,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 166)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -12401,134 +12475,135 @@ var file_starling_proto_goTypes = []any{
 	(*OverviewRequest)(nil),          // 54: starling.v1.OverviewRequest
 	(*OverviewResponse)(nil),         // 55: starling.v1.OverviewResponse
 	(*Summary)(nil),                  // 56: starling.v1.Summary
-	(*PodGroup)(nil),                 // 57: starling.v1.PodGroup
-	(*GroupedPod)(nil),               // 58: starling.v1.GroupedPod
-	(*Problem)(nil),                  // 59: starling.v1.Problem
-	(*LogsRequest)(nil),              // 60: starling.v1.LogsRequest
-	(*LogLine)(nil),                  // 61: starling.v1.LogLine
-	(*ExecInput)(nil),                // 62: starling.v1.ExecInput
-	(*ExecStart)(nil),                // 63: starling.v1.ExecStart
-	(*CopyStart)(nil),                // 64: starling.v1.CopyStart
-	(*CopyData)(nil),                 // 65: starling.v1.CopyData
-	(*TerminalSize)(nil),             // 66: starling.v1.TerminalSize
-	(*ExecOutput)(nil),               // 67: starling.v1.ExecOutput
-	(*ForwardData)(nil),              // 68: starling.v1.ForwardData
-	(*MachinesRequest)(nil),          // 69: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),              // 70: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),         // 71: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),            // 72: starling.v1.InviteRequest
-	(*InviteResponse)(nil),           // 73: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),     // 74: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil),    // 75: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),     // 76: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil),    // 77: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),       // 78: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),      // 79: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                    // 80: starling.v1.Chunk
-	(*ExportImageRequest)(nil),       // 81: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),               // 82: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),      // 83: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),            // 84: starling.v1.ImagesRequest
-	(*Image)(nil),                    // 85: starling.v1.Image
-	(*ImagesResponse)(nil),           // 86: starling.v1.ImagesResponse
-	(*TopRequest)(nil),               // 87: starling.v1.TopRequest
-	(*ContainerUsage)(nil),           // 88: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),             // 89: starling.v1.MachineUsage
-	(*TopResponse)(nil),              // 90: starling.v1.TopResponse
-	(*SeriesRequest)(nil),            // 91: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),           // 92: starling.v1.SeriesResponse
-	(*Series)(nil),                   // 93: starling.v1.Series
-	(*HistoryQuery)(nil),             // 94: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),           // 95: starling.v1.MeasureRequest
-	(*Measurements)(nil),             // 96: starling.v1.Measurements
-	(*RequestCounts)(nil),            // 97: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),            // 98: starling.v1.DoctorRequest
-	(*Finding)(nil),                  // 99: starling.v1.Finding
-	(*ObserveRequest)(nil),           // 100: starling.v1.ObserveRequest
-	(*Observations)(nil),             // 101: starling.v1.Observations
-	(*DoctorResponse)(nil),           // 102: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),             // 103: starling.v1.DebugRequest
-	(*DebugResponse)(nil),            // 104: starling.v1.DebugResponse
-	(*AttachRequest)(nil),            // 105: starling.v1.AttachRequest
-	(*LoopStep)(nil),                 // 106: starling.v1.LoopStep
-	(*StepCall)(nil),                 // 107: starling.v1.StepCall
-	(*StepResult)(nil),               // 108: starling.v1.StepResult
-	(*ChildSpec)(nil),                // 109: starling.v1.ChildSpec
-	(*FinishResponse)(nil),           // 110: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),           // 111: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),          // 112: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),            // 113: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),           // 114: starling.v1.VerifyResponse
-	(*Release)(nil),                  // 115: starling.v1.Release
-	(*HealthRequest)(nil),            // 116: starling.v1.HealthRequest
-	(*HealthResponse)(nil),           // 117: starling.v1.HealthResponse
-	(*Check)(nil),                    // 118: starling.v1.Check
-	(*BackupRequest)(nil),            // 119: starling.v1.BackupRequest
-	(*RevealRequest)(nil),            // 120: starling.v1.RevealRequest
-	(*RevealResponse)(nil),           // 121: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),       // 122: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),      // 123: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),      // 124: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),     // 125: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),           // 126: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),          // 127: starling.v1.VolumesResponse
-	(*VolumeData)(nil),               // 128: starling.v1.VolumeData
-	(*TakeSnapshotRequest)(nil),      // 129: starling.v1.TakeSnapshotRequest
-	(*ForkRequest)(nil),              // 130: starling.v1.ForkRequest
-	(*ForkResponse)(nil),             // 131: starling.v1.ForkResponse
-	(*VolumeSnapshot)(nil),           // 132: starling.v1.VolumeSnapshot
-	(*DiscardDataResponse)(nil),      // 133: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),           // 134: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 135: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 136: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 137: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 138: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 139: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 140: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 141: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 142: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 143: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 144: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 145: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 146: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 147: starling.v1.AwaitRequestsResponse
-	(*WakePodRequest)(nil),           // 148: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 149: starling.v1.WakePodResponse
-	nil,                              // 150: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 151: starling.v1.Edit.FieldsEntry
-	nil,                              // 152: starling.v1.Object.FieldsEntry
-	nil,                              // 153: starling.v1.Object.StatusEntry
-	nil,                              // 154: starling.v1.Traffic.MissingEntry
-	nil,                              // 155: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 156: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 157: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 158: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 159: starling.v1.Finding.FiguresEntry
-	nil,                              // 160: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 161: starling.v1.StepCall.FieldsEntry
-	nil,                              // 162: starling.v1.StepCall.PreviousEntry
-	nil,                              // 163: starling.v1.StepResult.OutputsEntry
-	nil,                              // 164: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 165: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 166: starling.v1.ForkResponse.SettingsEntry
+	(*ForkInfo)(nil),                 // 57: starling.v1.ForkInfo
+	(*PodGroup)(nil),                 // 58: starling.v1.PodGroup
+	(*GroupedPod)(nil),               // 59: starling.v1.GroupedPod
+	(*Problem)(nil),                  // 60: starling.v1.Problem
+	(*LogsRequest)(nil),              // 61: starling.v1.LogsRequest
+	(*LogLine)(nil),                  // 62: starling.v1.LogLine
+	(*ExecInput)(nil),                // 63: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 64: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 65: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 66: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 67: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 68: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 69: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 70: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 71: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 72: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 73: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 74: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 75: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 76: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 77: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 78: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 79: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 80: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 81: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 82: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 83: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 84: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 85: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 86: starling.v1.Image
+	(*ImagesResponse)(nil),           // 87: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 88: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 89: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 90: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 91: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 92: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 93: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 94: starling.v1.Series
+	(*HistoryQuery)(nil),             // 95: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 96: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 97: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 98: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 99: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 100: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 101: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 102: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 103: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 104: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 105: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 106: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 107: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 108: starling.v1.StepCall
+	(*StepResult)(nil),               // 109: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 110: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 111: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 112: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 113: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 114: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 115: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 116: starling.v1.Release
+	(*HealthRequest)(nil),            // 117: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 118: starling.v1.HealthResponse
+	(*Check)(nil),                    // 119: starling.v1.Check
+	(*BackupRequest)(nil),            // 120: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 121: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 122: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 123: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 124: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 125: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 126: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 127: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 128: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 129: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 130: starling.v1.TakeSnapshotRequest
+	(*ForkRequest)(nil),              // 131: starling.v1.ForkRequest
+	(*ForkResponse)(nil),             // 132: starling.v1.ForkResponse
+	(*VolumeSnapshot)(nil),           // 133: starling.v1.VolumeSnapshot
+	(*DiscardDataResponse)(nil),      // 134: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),           // 135: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 136: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 137: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 138: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 139: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 140: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 141: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 142: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 143: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 144: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 145: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 146: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 147: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 148: starling.v1.AwaitRequestsResponse
+	(*WakePodRequest)(nil),           // 149: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 150: starling.v1.WakePodResponse
+	nil,                              // 151: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 152: starling.v1.Edit.FieldsEntry
+	nil,                              // 153: starling.v1.Object.FieldsEntry
+	nil,                              // 154: starling.v1.Object.StatusEntry
+	nil,                              // 155: starling.v1.Traffic.MissingEntry
+	nil,                              // 156: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 157: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 158: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 159: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 160: starling.v1.Finding.FiguresEntry
+	nil,                              // 161: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 162: starling.v1.StepCall.FieldsEntry
+	nil,                              // 163: starling.v1.StepCall.PreviousEntry
+	nil,                              // 164: starling.v1.StepResult.OutputsEntry
+	nil,                              // 165: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 166: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 167: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	150, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	151, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	151, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	152, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
 	7,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
 	3,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	132, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	133, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
 	10,  // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
 	9,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
 	11,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
 	3,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	132, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	133, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
 	14,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
 	15,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
@@ -12542,34 +12617,34 @@ var file_starling_proto_depIdxs = []int32{
 	8,   // 26: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 27: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
 	21,  // 28: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	132, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	133, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	7,   // 30: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
 	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	152, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	153, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	153, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	154, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	29,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	28,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
 	28,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
 	31,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	99,  // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	100, // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
 	2,   // 42: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
 	32,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	3,   // 44: starling.v1.StatusResponse.view:type_name -> starling.v1.View
 	35,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	59,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	60,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	56,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	36,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	154, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	155, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	31,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	38,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
 	3,   // 53: starling.v1.WhyResponse.view:type_name -> starling.v1.View
 	40,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	99,  // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	99,  // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	100, // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	100, // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
 	43,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
 	46,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
 	3,   // 59: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
@@ -12584,223 +12659,224 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 68: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
 	2,   // 69: starling.v1.Event.key:type_name -> starling.v1.Key
 	56,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	59,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	70,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	60,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	71,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 73: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
 	28,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
-	57,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	58,  // 76: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	99,  // 77: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	59,  // 78: starling.v1.Problem.effects:type_name -> starling.v1.Problem
-	2,   // 79: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	155, // 80: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	63,  // 81: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	66,  // 82: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	2,   // 83: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	66,  // 84: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	2,   // 85: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	64,  // 86: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	2,   // 87: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
-	2,   // 88: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	156, // 89: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	70,  // 90: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	3,   // 91: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	3,   // 92: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	3,   // 93: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	3,   // 94: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	85,  // 95: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	3,   // 96: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	2,   // 97: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	88,  // 98: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	3,   // 99: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	128, // 100: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	89,  // 101: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	2,   // 102: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	93,  // 103: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	157, // 104: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	3,   // 105: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	2,   // 106: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	2,   // 107: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	2,   // 108: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	158, // 109: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	94,  // 110: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	97,  // 111: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	88,  // 112: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	61,  // 113: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	93,  // 114: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	2,   // 115: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	2,   // 116: starling.v1.Finding.object:type_name -> starling.v1.Key
-	159, // 117: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	101, // 118: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	2,   // 119: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	99,  // 120: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	99,  // 121: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	3,   // 122: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	160, // 123: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	3,   // 124: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	106, // 125: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	2,   // 126: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	161, // 127: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	162, // 128: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	163, // 129: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	109, // 130: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	164, // 131: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	3,   // 132: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	3,   // 133: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	165, // 134: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	2,   // 135: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	2,   // 136: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	3,   // 137: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	2,   // 138: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	128, // 139: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	3,   // 140: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	2,   // 141: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	2,   // 142: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 143: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
-	2,   // 144: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
-	132, // 145: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	166, // 146: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
-	8,   // 147: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 148: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	2,   // 149: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 150: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	136, // 151: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	137, // 152: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	137, // 153: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	141, // 154: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 155: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	137, // 156: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	141, // 157: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 158: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 159: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	118, // 160: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 161: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 162: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 163: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 164: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	25,  // 165: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	22,  // 166: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	24,  // 167: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	27,  // 168: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	33,  // 169: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	37,  // 170: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	47,  // 171: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	51,  // 172: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	53,  // 173: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	54,  // 174: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	60,  // 175: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	62,  // 176: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	62,  // 177: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	65,  // 178: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	68,  // 179: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	69,  // 180: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	72,  // 181: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	74,  // 182: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	76,  // 183: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	78,  // 184: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	138, // 185: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	139, // 186: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	142, // 187: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	144, // 188: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	80,  // 189: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	84,  // 190: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	81,  // 191: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	83,  // 192: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	87,  // 193: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	91,  // 194: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	95,  // 195: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	41,  // 196: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	44,  // 197: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	98,  // 198: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	100, // 199: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	146, // 200: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	148, // 201: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 202: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	113, // 203: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	111, // 204: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	105, // 205: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	108, // 206: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	80,  // 207: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	115, // 208: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	116, // 209: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	119, // 210: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	120, // 211: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	122, // 212: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	124, // 213: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	126, // 214: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	80,  // 215: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	80,  // 216: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	134, // 217: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	128, // 218: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	129, // 219: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	130, // 220: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	103, // 221: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 222: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 223: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 224: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 225: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	26,  // 226: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	23,  // 227: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 228: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	30,  // 229: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	34,  // 230: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	39,  // 231: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	49,  // 232: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	52,  // 233: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	32,  // 234: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	55,  // 235: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	61,  // 236: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	67,  // 237: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	67,  // 238: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	65,  // 239: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	68,  // 240: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	71,  // 241: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	73,  // 242: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	75,  // 243: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	77,  // 244: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	79,  // 245: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	140, // 246: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	140, // 247: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	143, // 248: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	145, // 249: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	86,  // 250: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	86,  // 251: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	82,  // 252: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	86,  // 253: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	90,  // 254: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	92,  // 255: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	96,  // 256: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	42,  // 257: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	45,  // 258: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	102, // 259: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	101, // 260: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	147, // 261: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	149, // 262: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 263: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	114, // 264: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	112, // 265: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	107, // 266: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	110, // 267: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	115, // 268: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	80,  // 269: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	117, // 270: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	80,  // 271: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	121, // 272: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	123, // 273: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	125, // 274: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	127, // 275: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	80,  // 276: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	80,  // 277: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	135, // 278: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	133, // 279: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	132, // 280: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	131, // 281: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	104, // 282: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	222, // [222:283] is the sub-list for method output_type
-	161, // [161:222] is the sub-list for method input_type
-	161, // [161:161] is the sub-list for extension type_name
-	161, // [161:161] is the sub-list for extension extendee
-	0,   // [0:161] is the sub-list for field type_name
+	58,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	57,  // 76: starling.v1.Summary.fork:type_name -> starling.v1.ForkInfo
+	59,  // 77: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	100, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	60,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	2,   // 80: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	156, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	64,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	67,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	2,   // 84: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	67,  // 85: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	2,   // 86: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	65,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	2,   // 88: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	2,   // 89: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	157, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	71,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 92: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	3,   // 93: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	3,   // 94: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	3,   // 95: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	86,  // 96: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	3,   // 97: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	2,   // 98: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	89,  // 99: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	3,   // 100: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	129, // 101: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	90,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	2,   // 103: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	94,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	158, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	3,   // 106: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	2,   // 107: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	2,   // 108: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	2,   // 109: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	159, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	95,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	98,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	89,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	62,  // 114: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	94,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	2,   // 116: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	2,   // 117: starling.v1.Finding.object:type_name -> starling.v1.Key
+	160, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	102, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	2,   // 120: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	100, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	100, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	3,   // 123: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	161, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	3,   // 125: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	107, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	2,   // 127: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	162, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	163, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	164, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	110, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	165, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	3,   // 133: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	3,   // 134: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	166, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	2,   // 136: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	2,   // 137: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	3,   // 138: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	2,   // 139: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	129, // 140: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	3,   // 141: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	2,   // 142: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	2,   // 143: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 144: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
+	2,   // 145: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
+	133, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	167, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	8,   // 148: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 149: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	2,   // 150: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 151: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	137, // 152: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	138, // 153: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	138, // 154: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	142, // 155: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 156: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	138, // 157: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	142, // 158: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 159: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 160: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	119, // 161: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 162: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 163: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 164: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 165: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	25,  // 166: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	22,  // 167: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	24,  // 168: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	27,  // 169: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	33,  // 170: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	37,  // 171: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	47,  // 172: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	51,  // 173: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	53,  // 174: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	54,  // 175: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	61,  // 176: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	63,  // 177: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	63,  // 178: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	66,  // 179: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	69,  // 180: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	70,  // 181: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	73,  // 182: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	75,  // 183: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	77,  // 184: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	79,  // 185: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	139, // 186: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	140, // 187: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	143, // 188: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	145, // 189: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	81,  // 190: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	85,  // 191: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	82,  // 192: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	84,  // 193: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	88,  // 194: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	92,  // 195: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	96,  // 196: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	41,  // 197: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	44,  // 198: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	99,  // 199: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	101, // 200: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	147, // 201: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	149, // 202: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 203: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	114, // 204: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	112, // 205: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	106, // 206: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	109, // 207: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	81,  // 208: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	116, // 209: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	117, // 210: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	120, // 211: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	121, // 212: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	123, // 213: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	125, // 214: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	127, // 215: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	81,  // 216: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	81,  // 217: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	135, // 218: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	129, // 219: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	130, // 220: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	131, // 221: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	104, // 222: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 223: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 224: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 225: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 226: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	26,  // 227: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	23,  // 228: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 229: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	30,  // 230: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	34,  // 231: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	39,  // 232: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	49,  // 233: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	52,  // 234: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	32,  // 235: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	55,  // 236: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	62,  // 237: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	68,  // 238: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	68,  // 239: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	66,  // 240: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	69,  // 241: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	72,  // 242: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	74,  // 243: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	76,  // 244: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	78,  // 245: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	80,  // 246: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	141, // 247: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	141, // 248: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	144, // 249: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	146, // 250: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	87,  // 251: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	87,  // 252: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	83,  // 253: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	87,  // 254: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	91,  // 255: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	93,  // 256: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	97,  // 257: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	42,  // 258: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	45,  // 259: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	103, // 260: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	102, // 261: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	148, // 262: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	150, // 263: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 264: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	115, // 265: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	113, // 266: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	108, // 267: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	111, // 268: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	116, // 269: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	81,  // 270: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	118, // 271: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	81,  // 272: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	122, // 273: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	124, // 274: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	126, // 275: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	128, // 276: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	81,  // 277: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	81,  // 278: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	136, // 279: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	134, // 280: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	133, // 281: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	132, // 282: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	105, // 283: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	223, // [223:284] is the sub-list for method output_type
+	162, // [162:223] is the sub-list for method input_type
+	162, // [162:162] is the sub-list for extension type_name
+	162, // [162:162] is the sub-list for extension extendee
+	0,   // [0:162] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -12808,14 +12884,14 @@ func file_starling_proto_init() {
 	if File_starling_proto != nil {
 		return
 	}
-	file_starling_proto_msgTypes[128].OneofWrappers = []any{}
+	file_starling_proto_msgTypes[129].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   165,
+			NumMessages:   166,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

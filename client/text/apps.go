@@ -13,9 +13,10 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-// Apps prints the problems, and then a row for each app, by project. If the answer has objects, it ends with their number.
+// Apps prints the problems, and then a row for each app, by project, and a line for each fork. If the answer has objects, it ends
+// with their number.
 func (s Style) Apps(status *apiv1.StatusResponse) string {
-	parts := []string{s.problems(status.GetProblems(), wholeHeadline), s.appTable(status.GetApps())}
+	parts := []string{s.problems(status.GetProblems(), wholeHeadline), s.appTable(status.GetApps()), s.Forks(status.GetApps())}
 	if all := status.GetObjects(); len(all) > 0 {
 		parts = append(parts, summary(all))
 	}
@@ -65,11 +66,14 @@ func readyPods(app *apiv1.Summary) string {
 	return fmt.Sprintf("%d/%d", app.GetReady(), app.GetWanted())
 }
 
-// images returns the images of an app. A terminal gets them without their digests.
+// images returns the images of an app. A terminal gets them without their digests, and a pipe with short ones.
 func (s Style) images(app *apiv1.Summary) (list []string) {
 	for _, image := range app.GetImages() {
-		if s.Width > 0 {
-			image, _, _ = strings.Cut(image, "@")
+		switch name, digest, isPinned := strings.Cut(image, "@"); {
+		case s.Width > 0:
+			image = name
+		case isPinned && !s.Wide:
+			image = name + "@" + shortDigest(digest)
 		}
 		list = append(list, image)
 	}

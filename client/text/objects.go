@@ -30,7 +30,7 @@ func (s Style) Objects(list []*apiv1.Object, wide bool) string {
 		if n < 0 {
 			n = len(list)
 		}
-		tables = append(tables, s.objectTable(s.columnsOf(kind), list[:n], wide))
+		tables = append(tables, s.objectTable(append(s.columnsOf(kind), forkColumns(list[:n])...), list[:n], wide))
 		list = list[n:]
 	}
 	return strings.Join(tables, "\n")

@@ -47,6 +47,8 @@ type Pod struct {
 	// Parent is the deployment or job that made the pod, as [api.Key] prints it, or "".
 	Parent string
 	Labels map[string]string
+	// Fenced says that the pod belongs to a fork, so its output must stay in the cluster.
+	Fenced bool `json:",omitempty"`
 }
 
 // PodOf describes a pod by its key and spec.

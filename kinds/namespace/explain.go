@@ -22,6 +22,7 @@ func explainer() lifecycle.Explainer {
 				"still accepted."},
 		},
 		Remains:  "that removed only its settings, and none of the objects in it",
+		Describe: describeFork,
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding { return usageOf(s.Cluster, of.Object) },
 	}
 }

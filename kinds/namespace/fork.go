@@ -4,6 +4,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
 )
 
 var forkFields = []api.Field{
@@ -41,3 +42,10 @@ var forkGroup = api.Group{Path: fork.Group,
 		"The names of the source's services are rewritten where they end in .svc or .pod, follow // or @, or are a whole value, " +
 		"but not in a config's files. The machines send no alerts about it, and don't ship its logs. They still pull its " +
 		"images, order its certificates, and run the cluster's custom steps for it."}
+
+func describeFork(s *lifecycle.Scene, of lifecycle.Subject) []string {
+	if f, is := fork.Read(of.Object.Key.Name, of.Object.Fields); is {
+		return f.Describe(s.Now)
+	}
+	return nil
+}

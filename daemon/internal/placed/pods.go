@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
@@ -68,9 +69,12 @@ func (p *Pods) Describe(ctx context.Context, ids []string) (map[string]logs.Pod,
 	}
 
 	err := p.Core.Query(ctx, func(c *peer.Core) {
+		inFork := fork.Membership(c.Incarnations)
 		for _, id := range ids {
 			if o, ok := c.ByID(id); ok {
-				pods[id] = logs.PodOf(o.Key, o.Fields)
+				described := logs.PodOf(o.Key, o.Fields)
+				described.Fenced = o.Fields.Has(fork.WorkloadMark) || inFork(o.Key) // the pod may arrive before its Namespace
+				pods[id] = described
 			}
 		}
 	})

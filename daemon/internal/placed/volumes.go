@@ -1,10 +1,7 @@
 package placed
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"os/exec"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -72,34 +69,6 @@ func (v *Volumes) Companions(ctx context.Context, key api.Key) ([]volume.State, 
 		}
 	})
 	return list, err
-}
-
-// AcceptProgram refuses a release without synchronous volumes while the cluster has one. That would write to an image without DRBD,
-// and its voter would forget the disks.
-func (v *Volumes) AcceptProgram(ctx context.Context, program string) error {
-	var all []volume.State
-	err := v.Core.Query(ctx, func(c *peer.Core) {
-		for _, o := range c.Cluster(nil).Objects("Volume") {
-			if !o.Deleted {
-				all = append(all, volume.Of(o))
-			}
-		}
-	})
-	if err != nil {
-		return err
-	}
-	return checkProgram(ctx, program, all)
-}
-
-func checkProgram(ctx context.Context, program string, all []volume.State) error {
-	i := slices.IndexFunc(all, func(s volume.State) bool { return s.Sync || s.Claim.Sync })
-	if i < 0 {
-		return nil
-	}
-	if err := exec.CommandContext(ctx, program, "load-drbd", "--help").Run(); err != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("that release has no synchronous volumes; first turn sync off for %s, and wait for it", all[i].Key))
-	}
-	return nil
 }
 
 // addPrefetched adds the images that a machine keeps for a failover of synchronous volumes, with those volumes.

@@ -60,3 +60,15 @@ func TestOnlyASynchronousVolumeRulesOutAnOldRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAForkRulesOutAReleaseWithoutForks(t *testing.T) {
+	const oldRelease, newRelease = "false", "true"
+	for _, c := range []struct {
+		program, fork string
+		accepted      bool
+	}{{oldRelease, "", true}, {oldRelease, "pr", false}, {newRelease, "pr", true}} {
+		if err := checkForks(t.Context(), c.program, c.fork); (err == nil) != c.accepted {
+			t.Errorf("the program %s with the fork %q: got %v, want accepted=%t", c.program, c.fork, err, c.accepted)
+		}
+	}
+}

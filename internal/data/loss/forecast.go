@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -103,9 +104,26 @@ func Predict(c *peer.Core, lost []string, facts Facts) Forecast {
 	p.shares()
 	p.addresses()
 	p.links()
-	f.Statements = p.withoutMoot()
+	f.Statements = foldForks(p.withoutMoot(), fork.Membership(c.Incarnations))
 	slices.SortStableFunc(f.Statements, func(a, b Statement) int { return a.Object.Compare(b.Object) })
 	return f
+}
+
+// foldForks replaces the failures in each fork by one statement that is no failure, since a fork is not meant to outlive a machine.
+func foldForks(all []Statement, inFork func(api.Key) bool) []Statement {
+	list := all[:0]
+	for _, s := range all {
+		if !s.Fate.Fails() || !inFork(s.Object) {
+			list = append(list, s)
+			continue
+		}
+
+		folded := Statement{Subject: "fork " + s.Object.Namespace, Fate: OnlyThere, Why: "not all of it comes back, but it is disposable"}
+		if !slices.Contains(list, folded) {
+			list = append(list, folded)
+		}
+	}
+	return list
 }
 
 // prediction is the state of [Predict].

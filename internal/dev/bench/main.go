@@ -64,6 +64,7 @@ func parts(objects []int, o versus.Options) []part {
 		{"store", "commits and opening", goBench("./store", ".", "1x")},
 		{"streams", "connections between peers", goBench("./gossip", "Ping|Throughput", "200ms")},
 		{"runtime", "containers (root)", goBench("./oci", ".", "1x")},
+		{"fork", "a fork with 1 GB serves, beside a plain copy (root)", goBench("./e2e", "Fork", "1x")},
 		{"lab/image", "an image of 1 GB to three more machines, beside loading it (root)", goBench("./e2e", "LargeImage", "1x")},
 		{"lab/pods", "300 pods, beside ctr run (root)", goBench("./e2e", "ManyPods", "1x")},
 		{"lab/users", "writes by a user, beside root's on the socket (root)", goBench("./e2e", "UserWrites", "1x")},

@@ -7,7 +7,7 @@ func userRules() []Rule {
 		{Of: "api", Libraries: []string{"go.yaml.in/yaml/v4"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "api/v1/...", Libraries: wire, Own: []string{"api/v1"}},
 		{Of: "client/...", Libraries: slices.Concat(wire, []string{"go.yaml.in/yaml/v4"}), Own: []string{
-			"api", "api/v1/...", "client", "internal/spec/textfile", "internal/spec/wire", "kinds",
+			"api", "api/v1/...", "client", "internal/spec/fork", "internal/spec/textfile", "internal/spec/wire", "kinds",
 		}},
 		{Of: "client/forward", Libraries: slices.Concat(system, []string{"github.com/vishvananda/netlink"}), Own: []string{
 			"api/v1", "client",
@@ -64,7 +64,7 @@ func decisionRules() []Rule {
 		{Of: "internal/spec/lookup", Own: []string{"api", "lifecycle"}},
 		{Of: "internal/spec/stepview", Own: []string{"api", "internal/spec/lookup", "lifecycle"}},
 		{Of: "internal/spec/grace", Own: []string{"api", "lifecycle"}},
-		{Of: "internal/spec/fork", Own: []string{"api", "internal/base/lazy", "internal/spec/routing", "lifecycle", "sched"}},
+		{Of: "internal/spec/fork", Own: []string{"api", "crdt", "internal/base/lazy", "internal/spec/routing", "lifecycle", "sched"}},
 		{Of: "internal/spec/stoporder", Own: []string{"kinds/pod", "lifecycle"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 		{Of: "internal/machine/stephost", Own: []string{"api", "host", "lifecycle"}},

@@ -50,8 +50,8 @@ func daemonPartRules() []Rule {
 		}},
 		{Of: "daemon/internal/placed", Own: []string{
 			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/mask", "internal/logs",
-			"internal/telemetry/usage", "kinds/pod", "kinds/volume", "lifecycle", "netstack/linux", "oci", "oci/datadir",
-			"oci/imagestore", "peer", "peer/engine", "volumes",
+			"internal/spec/fork", "internal/telemetry/usage", "kinds/pod", "kinds/volume", "lifecycle", "netstack/linux", "oci",
+			"oci/datadir", "oci/imagestore", "peer", "peer/engine", "volumes",
 		}},
 		{Of: "daemon/internal/podnet", Own: []string{
 			"api", "crdt", "host", "netstack", "netstack/clat", "netstack/linux", "netstack/relay", "netstack/service",
@@ -116,11 +116,10 @@ func serverRules() []Rule {
 		{Of: "server/internal/untrusted", Libraries: wire, Own: []string{"api/v1", "internal/spec/wire", "internal/telemetry/gather"}},
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "server/internal/present", Own: []string{
-			"api", "api/v1", "crdt", "internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/finding",
-			"internal/diagnose/observe", "kinds/pod", "kinds/selector", "kinds/service", "kinds/site",
-			"internal/machine/sources", "internal/spec/revisions", "internal/spec/wire", "lifecycle", "peer", "peer/engine",
-			"peer/replica",
-			"internal/data/project",
+			"api", "api/v1", "crdt", "internal/data/project", "internal/diagnose/alerting", "internal/diagnose/explain",
+			"internal/diagnose/finding", "internal/diagnose/observe", "internal/machine/sources", "internal/spec/fork",
+			"internal/spec/revisions", "internal/spec/wire", "kinds/pod", "kinds/selector", "kinds/service", "kinds/site", "lifecycle",
+			"peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "server/internal/secrets", Own: []string{
 			"api", "api/v1/...", "crdt", "internal/diagnose/inspect", "internal/machine/sources", "internal/spec/admit",

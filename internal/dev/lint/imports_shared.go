@@ -26,7 +26,8 @@ func diagnoseRules() []Rule {
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy", "internal/base/secretname"}},
 		{Of: "internal/diagnose/inspect", Own: []string{
 			"api", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/finding",
-			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/machine/sources", "peer",
+			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/machine/sources",
+			"internal/spec/fork", "peer",
 		}},
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
@@ -127,8 +128,8 @@ func dataRules() []Rule {
 			"api", "api/v1", "kinds/volume", "volumes", "volumes/restic", "host",
 		}},
 		{Of: "internal/data/loss", Own: []string{
-			"api", "internal/diagnose/finding", "internal/spec/lookup", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
-			"internal/spec/grace",
+			"api", "internal/diagnose/finding", "internal/spec/fork", "internal/spec/grace", "internal/spec/lookup", "kinds/...",
+			"lifecycle", "peer", "peer/engine", "peer/voters", "sched",
 		}},
 		{Of: "internal/data/loss/inquiry", Own: []string{
 			"api", "api/v1", "internal/data/loss", "internal/diagnose/finding", "internal/machine/sources", "internal/spec/wire", "peer",

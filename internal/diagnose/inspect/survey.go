@@ -10,11 +10,12 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/peer"
 )
 
 // Survey is like [Inspector.Problems], for an alert. It has the rights of a viewer of a namespace, or with "" of the whole cluster.
-// A problem gets a separate ID if only members report it, and its object is not placed on them.
+// A problem gets a separate ID if only members report it, and its object is not placed on them. The objects of forks are left out.
 func (n Inspector) Survey(ctx context.Context, namespace string) (survey explain.Survey, err error) {
 	if err := n.Board.Refresh(ctx, observe.Scope{}); err != nil {
 		return survey, err
@@ -24,6 +25,8 @@ func (n Inspector) Survey(ctx context.Context, namespace string) (survey explain
 	var began time.Time
 	input := func(c *peer.Core) explain.Input {
 		in := n.inputFor(viewer, c)
+		isForbidden, inFork := in.Hidden, fork.Membership(c.Incarnations)
+		in.Hidden = func(key api.Key) bool { return isForbidden(key) || inFork(key) }
 		in.Observed, began = markHearsay(in, c.Catalog(), n.Untrusted), in.Now
 		return in
 	}

@@ -32,6 +32,8 @@ const (
 
 	// stayFile holds a stay as JSON, in its directory. No container can have this name.
 	stayFile = "pod.json"
+	// fencedFile marks the directory of a fork's pod.
+	fencedFile = "pod.fenced"
 )
 
 // stay is an entry of the archive.
@@ -107,6 +109,22 @@ func (s *Store) unknownStay(dir os.DirEntry) stay {
 	return e
 }
 
+// Begin prepares the directory of a pod's logs, before a container starts. It marks that of a fork's pod, since the cluster may
+// no longer describe the pod when [Store.Keep] asks.
+func (s *Store) Begin(ctx context.Context, podID, dir string) error {
+	known, err := s.cfg.Describe(ctx, []string{podID})
+	if err != nil || !known[podID].Fenced || isFenced(dir) {
+		return err
+	}
+	return fsync.Replace(filepath.Join(dir, fencedFile), nil)
+}
+
+// isFenced reports whether a directory has the mark of [Store.Begin], or may have it.
+func isFenced(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, fencedFile))
+	return !os.IsNotExist(err)
+}
+
 // Keep moves the logs of a pod that leaves this machine into the archive. If it can't, they are removed with the pod.
 func (s *Store) Keep(ctx context.Context, pod host.PodSandbox, dir string) {
 	name, exists := stayOf(pod.ID, dir)
@@ -120,7 +138,7 @@ func (s *Store) Keep(ctx context.Context, pod host.PodSandbox, dir string) {
 	known, _ := s.cfg.Describe(ctx, []string{pod.ID}) // without an answer, only its name finds the pod
 	e := stay{Pod: known[pod.ID], Ended: s.cfg.Now(), name: name}
 	if e.Pod.Name == "" {
-		e.Pod = logs.Pod{Namespace: pod.Namespace, Name: pod.Name}
+		e.Pod = logs.Pod{Namespace: pod.Namespace, Name: pod.Name, Fenced: isFenced(dir)}
 	}
 
 	e.Bytes = cut(dir, s.cfg.Limit/share)

@@ -87,7 +87,7 @@ func (b *backlog) refresh(ctx context.Context) (err error) {
 		}
 	}
 	changed := b.logs.Changed()
-	list, err := b.logs.List(ctx, func(logs.Pod) bool { return true })
+	list, err := b.logs.List(ctx, func(p logs.Pod) bool { return !p.Fenced })
 	if err == nil && b.state.Logs == nil {
 		err = b.load(ctx, list)
 	}

@@ -20,6 +20,7 @@ import (
 	collector "go.opentelemetry.io/proto/otlp/collector/logs/v1"
 	"google.golang.org/protobuf/proto"
 
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
@@ -303,4 +304,29 @@ func TestAPositionLastsAsLongAsItsLog(t *testing.T) {
 	if len(b.state.Logs)+len(b.unlisted) > 0 {
 		t.Errorf("%v and %v remain", b.state.Logs, b.unlisted)
 	}
+}
+
+func TestTheLogsOfForksAreNeverShipped(t *testing.T) {
+	m, r := logtest.New(t, 1<<20), receiveOTLP(t)
+	known := map[string]logs.Pod{}
+	m.Config.Describe = func(context.Context, []string) (map[string]logs.Pod, error) { return known, nil }
+	m.Restart()
+
+	dirOf := func(pod string) string { return filepath.Dir(filepath.Dir(m.Segment(pod, 1, 1))) }
+	for _, name := range []string{"running", "ended", "forgotten", "ordinary"} {
+		known[name] = logs.Pod{Namespace: "shop", Name: name, Fenced: name != "ordinary"}
+		m.Say(name, name)
+		check(t, m.Begin(t.Context(), name, dirOf(name)))
+	}
+	m.Remove("ended")
+
+	m.Restart()
+	for _, name := range []string{"forgotten", "ordinary"} { // only their containers still name them
+		delete(known, name)
+		m.Keep(t.Context(), host.PodSandbox{ID: name, Namespace: "shop", Name: name}, dirOf(name))
+	}
+
+	m.Restart()
+	ship(t, m, r.entries)
+	r.expect(t, "ordinary") // one batch would have the lines of all
 }

@@ -137,3 +137,28 @@ func (f Fork) MayServe(site api.Fields) bool {
 	hosts := site.Strings("spec.hosts")
 	return len(hosts) > 0 && slices.Equal(hosts, f.HostsFor(hosts)) && (f.Public || site.String("spec.auth.basic") == LoginSecret)
 }
+
+// DescribeFence says what its pods reach, for people.
+func (f Fork) DescribeFence() string {
+	text := "its pods reach only each other"
+	for _, exit := range f.Exits {
+		text += ", and " + exit.Text
+	}
+	return text
+}
+
+// Describe returns clauses for people: its source, its exits and its end.
+func (f Fork) Describe(now time.Time) []string {
+	end := "it is deleted with its data in "
+	switch left := f.Ends.Sub(now); {
+	case f.Ends.IsZero():
+		end = "it has no end"
+	case left <= 0:
+		end = "its time is over"
+	case left < time.Hour:
+		end += api.FormatDuration(left.Round(time.Second))
+	default:
+		end += api.FormatDuration(left.Round(time.Minute))
+	}
+	return []string{"it is a fork of " + f.Source, f.DescribeFence(), end}
+}

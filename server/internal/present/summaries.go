@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
@@ -78,7 +79,7 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 		} else if s, ok := e.See(key); ok {
 			summary.State, summary.Urls = stateOf(s, summary, podFails[summary]), urls.Of(s.Object)
 			if s.Kind.Table.IsWorkload() {
-				summary.Images = imagesOf(s, podsOf[summary])
+				summary.Images, summary.Fork = imagesOf(s, podsOf[summary]), forkOf(e, key.Namespace)
 			}
 			if summary.State == api.TargetReady && urls.anyClosed(summary.Urls) {
 				summary.State = site.PhaseMaintenance
@@ -90,6 +91,24 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 		return wire.KeyOf(a.GetObject().GetKey()).Compare(wire.KeyOf(b.GetObject().GetKey()))
 	})
 	return list
+}
+
+// forkOf describes the fork that a namespace is, or returns nil.
+func forkOf(e *explain.Explainer, namespace string) *apiv1.ForkInfo {
+	s, exists := e.See(fork.Key(namespace))
+	if !exists || s.Object.Deleted {
+		return nil
+	}
+	f, is := fork.Read(namespace, s.Object.Fields)
+	if !is {
+		return nil
+	}
+
+	info := &apiv1.ForkInfo{Source: f.Source, Allow: s.Object.Fields.Strings(fork.FieldAllow)}
+	if !f.Ends.IsZero() {
+		info.EndsMs = f.Ends.UnixMilli()
+	}
+	return info
 }
 
 // scalingFields decide the number of a deployment's pods.

@@ -82,6 +82,10 @@ func (q question) explainWorst(ctx context.Context, c *command.Parts, namespace 
 		return err
 	}
 
+	if namespace != "" && q.output == "" {
+		c.Term.Print(c.Term.Style().Forks(got.GetApps()))
+	}
+
 	troubled := withProblems(namespace, got.GetProblems())
 	worst := worstObject(got.GetObjects())
 	if len(troubled) > 0 {

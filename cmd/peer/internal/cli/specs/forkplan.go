@@ -40,7 +40,7 @@ func forkPlan(req *apiv1.ForkRequest, plan *apiv1.ForkResponse) string {
 	for _, v := range plan.GetVolumes() {
 		lines("data", describeCopy(v, req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS))
 	}
-	lines("fence", describeFence(f))
+	lines("fence", f.DescribeFence())
 	lines("sites", describeSites(f))
 	if f.Lifetime > 0 {
 		lines("end", fmt.Sprintf("%s, with its data; each deploy gives it another %s", f.Ends.Local().Format(time.DateTime),
@@ -80,14 +80,6 @@ func describeCopy(v *apiv1.VolumeSnapshot, fromBackup bool) string {
 		return fmt.Sprintf("%s: %s on %s, in shared blocks, from an instant of its own", key, size, v.GetMachine())
 	}
 	return fmt.Sprintf("%s: %s on %s, copied from an instant of its own", key, size, v.GetMachine())
-}
-
-func describeFence(f fork.Fork) string {
-	text := "its pods reach only each other"
-	for _, exit := range f.Exits {
-		text += ", and " + exit.Text
-	}
-	return text
 }
 
 func describeSites(f fork.Fork) string {

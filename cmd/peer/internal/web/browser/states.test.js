@@ -15,7 +15,7 @@ const finding = (object, severity) => ({
 });
 
 /** Opens a tab of an object. It returns the page, and a server whose calls fail if fails says so, and that can send on its streams. */
-async function show(t, object, { tab = "", problems = [], pods = [], urls = [], steps = [], partial = false } = {}) {
+async function show(t, object, { tab = "", problems = [], pods = [], urls = [], steps = [], partial = false, fork } = {}) {
   const connected = {};
   const socketOf = (name) => new Promise((resolve) => (connected[name] = resolve));
   const sockets = { overview: socketOf("overview"), logs: socketOf("logs") };
@@ -34,7 +34,7 @@ async function show(t, object, { tab = "", problems = [], pods = [], urls = [], 
     fails: () => false,
     send: async (stream, message) => (await sockets[stream]).send(JSON.stringify(message)),
     tick: () => server.send("overview", {
-      objects: server.partial ? [] : [{ object, severity: "", pods, urls }],
+      objects: server.partial ? [] : [{ object, severity: "", pods, urls, fork }],
       partial: server.partial, problems, machines: [], moreProblems: 0,
       view: { machine: "m1", timeMs: String(++minutes * 60e3), unreachable: [], voters: 1, majority: 1 },
     }),
@@ -54,6 +54,13 @@ async function show(t, object, { tab = "", problems = [], pods = [], urls = [], 
   await server.tick();
   return { page, server };
 }
+
+test("the list of apps gives the source and the end of a fork", async (t) => {
+  const { page } = await show(t, item("Deployment"), { fork: { source: "shop", endsMs: String(3 * 86400e3 + 60e3) } });
+  await page.evaluate(() => void (location.hash = "#/apps"));
+
+  await page.getByRole("rowheader", { name: /default fork of shop, ends in 3/ }).waitFor();
+});
 
 for (const [intended, tone] of [[true, "idle"], [false, "critical"]]) {
   test(`a blocked object with ${intended ? "an intended" : "an unrelated"} notice is ${tone}`, async (t) => {

@@ -12,7 +12,8 @@
  * @typedef {{name: string, machine: string, restarts: string}} GroupedPod
  * @typedef {{verdict: string, phase: string, severity: string, revision: string, count: number, first: GroupedPod[]}} PodGroup
  * @typedef {{
- *   object: Item, severity: string, pods: PodGroup[], urls?: string[], state?: string, ready?: number, wanted?: number
+ *   object: Item, severity: string, pods: PodGroup[], urls?: string[], state?: string, ready?: number, wanted?: number,
+ *   fork?: {source: string, endsMs: string}
  * }} Summary that of an older peer has no state
  * @typedef {{
  *   object: Key, code: string, severity: string, rule: string, remedy: string, command: string, sinceMs: string,

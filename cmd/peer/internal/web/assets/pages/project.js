@@ -4,7 +4,7 @@ import { html } from "../core/html.js";
 import { keyText } from "../core/keys.js";
 import { Revisions } from "../panels/revisions.js";
 import { Card, Heading, Table } from "../parts/layout.js";
-import { Link, State } from "../parts/notes.js";
+import { ForkNote, Link, State } from "../parts/notes.js";
 import { appColumns } from "./lists.js";
 
 /** @import { Summary } from "../core/types.js" */
@@ -23,7 +23,7 @@ export function ProjectPage({ name }) {
   /** @param {Summary} s */
   const keyOf = (s) => keyText(s.object.key);
 
-  return html`<${Heading} title=${name} above="Project" />
+  return html`<${Heading} title=${name} above="Project" beside=${html`<${ForkNote} project=${name} />`} />
     ${workloads.length > 0 && html`<${Card} title="Apps and jobs">
       <${Table} label="Workloads" columns=${columns} rows=${workloads} keyOf=${keyOf} />
     <//>`}

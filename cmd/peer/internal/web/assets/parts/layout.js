@@ -1,7 +1,7 @@
 // The boxes of a page.
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { html } from "../core/html.js";
-import { ProjectLink } from "./notes.js";
+import { ForkNote, ProjectLink } from "./notes.js";
 
 /** @import { Children } from "../core/types.js" */
 
@@ -56,7 +56,9 @@ export function Table({ label, columns, rows, keyOf, projectOf }) {
         <thead><tr>${columns.map((c) => html`<th scope="col" class=${c.style}>${title(c)}</th>`)}</tr></thead>
         ${[...groups].map(([project, members]) => html`<tbody key=${project}>
           ${project && html`<tr>
-            <th scope="rowgroup" colspan=${columns.length}><span class="muted">Project</span> <b><${ProjectLink} name=${project} /></b></th>
+            <th scope="rowgroup" colspan=${columns.length}>
+              <span class="muted">Project</span> <b><${ProjectLink} name=${project} /></b><${ForkNote} project=${project} />
+            </th>
           </tr>`}
           ${members.map((row) => html`<tr key=${keyOf?.(row)}>
             ${columns.map((c) => html`<td class=${c.style}>${c.cell(row)}</td>`)}

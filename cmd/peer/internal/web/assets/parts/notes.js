@@ -29,6 +29,16 @@ export function Time({ ms }) {
   return html`<time datetime=${date.toISOString()} title=${date.toLocaleString()}>${relative(date.getTime(), now)}</time>`;
 }
 
+/**
+ * Shows the source and the end of a project that is a fork.
+ * @param {{project: string}} props
+ */
+export function ForkNote({ project }) {
+  const fork = useCluster().objects.find((s) => s.fork && s.object.key.namespace === project)?.fork;
+  const end = Number(fork?.endsMs) > 0 && html`, ends <${Time} ms=${fork?.endsMs} />`;
+  return fork && html`<span class="muted">${" "}fork of ${fork.source}${end}</span>`;
+}
+
 export const None = () => html`<span class="muted">–</span>`;
 
 /** @param {{to: Key, tab?: string, children?: Children}} props */

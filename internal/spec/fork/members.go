@@ -1,0 +1,59 @@
+package fork
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+)
+
+// History returns all incarnations of a name, also the deleted ones, in the order in which they began.
+type History func(api.Key) []*crdt.Object
+
+// Membership returns a function that reports whether an object is part of a fork, or the remains of a deleted one. The objects of a
+// later project with that name are not. The function caches the Namespaces, so it is for one look at the cluster.
+func Membership(history History) func(api.Key) bool {
+	ends := map[string]uint64{}
+	return func(key api.Key) bool {
+		name := key.Namespace
+		if key == Key(key.Name) {
+			name = key.Name
+		}
+		if name == "" {
+			return false
+		}
+
+		end, known := ends[name]
+		if !known {
+			end = lastEnd(history(Key(name)))
+			ends[name] = end
+		}
+		if end == 0 || end == notYet {
+			return end == notYet
+		}
+
+		all := history(key)
+		if len(all) == 0 {
+			return false
+		}
+		last := all[len(all)-1] // a machine that has not heard of the end may still add pods
+		return last.Began() <= end || api.Fields(last.Values()).Has(WorkloadMark)
+	}
+}
+
+// notYet is the end of a fork that exists.
+const notYet = ^uint64(0)
+
+// lastEnd returns the HLC of the deletion of the last fork among the incarnations of a Namespace, or 0 if none is a fork.
+func lastEnd(namespaces []*crdt.Object) (end uint64) {
+	for _, o := range namespaces {
+		if !api.Fields(o.Values()).Has(FieldSource) {
+			continue
+		}
+		if !o.Deleted() {
+			return notYet
+		}
+		for _, rev := range o.Revs() {
+			end = max(end, rev.HLC)
+		}
+	}
+	return end
+}
