@@ -150,7 +150,7 @@ func (p *Project) trackGuards(ctx context.Context, c Cluster) (string, error) {
 	if len(p.labelled) == 0 {
 		return "", nil
 	}
-	deployed, err := visible(ctx, c, "Site")
+	deployed, err := p.visible(ctx, c, "Site")
 	if err != nil {
 		return "", err
 	}
@@ -206,7 +206,7 @@ func (p *Project) refuseLostGuard(ctx context.Context, c Cluster, g hostGuard, s
 
 // refuseBypasses fails if one of this project's sites would begin to serve a path that the labels of another project guard.
 func (p *Project) refuseBypasses(ctx context.Context, c Cluster, sites, deployed map[api.Key]api.Fields) error {
-	services, err := visible(ctx, c, "Service")
+	services, err := p.visible(ctx, c, "Service")
 	if err != nil {
 		return err
 	}

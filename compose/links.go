@@ -90,7 +90,7 @@ func (n neighbourhood) add(key api.Key, f api.Fields) {
 // findNeighbours reads the Services of all namespaces. The project has the names in its files, and its deployed links.
 func (p *Project) findNeighbours(ctx context.Context, c Cluster) (neighbourhood, error) {
 	n := neighbourhood{names: map[link][]string{}, dotted: map[link][]string{}, own: map[string][]string{}, links: map[string][]link{}}
-	services, err := visible(ctx, c, "Service")
+	services, err := p.visible(ctx, c, "Service")
 	for key, f := range services {
 		if key.Namespace != p.Namespace {
 			n.add(key, f)
@@ -187,7 +187,7 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 // keepWrittenLinks keeps the deployed links that only a person can have written: those to a whole namespace, and those on a network of
 // the service that is not among the ones on which the apply chooses the links.
 func (p *Project) keepWrittenLinks(ctx context.Context, c Cluster, networks []string) error {
-	deployed, err := visible(ctx, c, "Service")
+	deployed, err := p.visible(ctx, c, "Service")
 	for key, f := range p.Objects {
 		var kept []string
 		for _, text := range deployed[key].Strings(servicekind.FieldLinks) {

@@ -125,7 +125,7 @@ func isListedOutOfSight(ctx context.Context, c Cluster, key api.Key, port host.H
 
 // portHolders names who has ports of the machines, apart from the project's own at 127.0.0.1.
 func (p *Project) portHolders(ctx context.Context, c Cluster) (map[uint16]string, error) {
-	objects, err := visible(ctx, c, "Deployment", "Site")
+	objects, err := p.visible(ctx, c, "Deployment", "Site")
 	if err != nil {
 		return nil, err
 	}
@@ -147,8 +147,8 @@ func (p *Project) portHolders(ctx context.Context, c Cluster) (map[uint16]string
 	return holders, nil
 }
 
-// visible returns the objects of some kinds, in all namespaces that the caller may read.
-func visible(ctx context.Context, c Cluster, kinds ...string) (map[api.Key]api.Fields, error) {
+// readable returns the objects of some kinds, in all namespaces that the caller may read.
+func readable(ctx context.Context, c Cluster, kinds ...string) (map[api.Key]api.Fields, error) {
 	objects := map[api.Key]api.Fields{}
 	for _, kind := range kinds {
 		all, err := c.Get(ctx, &apiv1.GetRequest{Kind: kind})

@@ -122,7 +122,7 @@ func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []s
 	if p.fallback == nil {
 		return nil
 	}
-	sites, err := visible(ctx, c, "Site")
+	sites, err := p.visible(ctx, c, "Site")
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (p *Project) withBeside(sites map[api.Key]api.Fields) map[api.Key]api.Field
 // isHandWritten reports whether labels can't have made a site.
 func isHandWritten(f api.Fields) bool {
 	services := servicesOf(f)
-	return hasGuard(f, "spec") || (len(services) > 0 && !hasConvertedRoute(f, services))
+	return hasOwnGuard(f) || (len(services) > 0 && !hasConvertedRoute(f, services))
 }
 
 // servicesOf returns the names that the routes of a site lead to.

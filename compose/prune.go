@@ -107,7 +107,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 // hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without
 // a guard for the whole site. Otherwise a person may have replaced it.
 func hasConvertedRoute(f api.Fields, services []string) bool {
-	if len(services) == 0 || hasGuard(f, "spec") {
+	if len(services) == 0 || hasOwnGuard(f) {
 		return false
 	}
 	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
@@ -115,7 +115,7 @@ func hasConvertedRoute(f api.Fields, services []string) bool {
 	})
 }
 
-// hasGuard reports whether a site has a guard at a route, or at "spec" for all routes. Labels never give it the latter.
+// hasGuard reports whether a site has a guard at a route, or at "spec" for all routes.
 func hasGuard(f api.Fields, at string) bool {
 	return f.Has(at+".allow") || f.Has(at+".auth.basic") || f.Has(at+".auth.forward")
 }

@@ -33,7 +33,11 @@ func TestManual(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			printed := runExample(t, example.Script, !slices.Contains(pagesOfTheSource, page.Name()))
+			var c *cluster
+			if !slices.Contains(pagesOfTheSource, page.Name()) {
+				c = need(t)
+			}
+			printed := runExample(t, example.Script, c)
 			t.Log(printed)
 			check(t, example.Check(printed))
 		})
@@ -46,8 +50,9 @@ const peerWrapper = `#!/bin/sh
 exec %s "$@"
 `
 
-// runExample returns all that a script prints. It ends the processes that the script leaves behind.
-func runExample(t *testing.T, script string, inLab bool) string {
+// runExample returns all that a script prints on a lab's first machine, or without a lab in the source tree.
+// It ends the processes that the script leaves behind.
+func runExample(t *testing.T, script string, c *cluster) string {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 
@@ -61,8 +66,7 @@ func runExample(t *testing.T, script string, inLab bool) string {
 	bash.Stdout, bash.Stderr = printed, printed
 	bash.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	path := "PATH=" + bin + ":" + os.Getenv("PATH")
-	if inLab {
-		c := need(t)
+	if c != nil {
 		if strings.Contains(script, "postgres:17") {
 			c.must(t, 1, "image", "load", "-f", shopImages(t))
 		}

@@ -102,3 +102,18 @@ func TestALinkOpensOnlyItsNetwork(t *testing.T) {
 	expect("for a service on another network than the link's", 1, "nas", "NXDOMAIN")
 	expect("for a private name", 7, "worker", "NXDOMAIN")
 }
+
+func TestALinkToAForkCountsForNothing(t *testing.T) {
+	d := service.NewDirectory()
+	run, expect := linking(t, d)
+	run(1, "wiki/web", "shared", "data staging")
+	run(2, "data/db", "shared", "")
+	run(3, "staging/db", "shared", "")
+	for _, p := range d.Snapshot().Pods {
+		p.Fenced = p.Namespace == "staging"
+		d.Update(service.Change{Synced: true, Pods: []service.Pod{p}})
+	}
+
+	expect("beside a fork", 1, "db", "172.16.9.2")
+	expect("in the fork", 3, "web", "NXDOMAIN")
+}

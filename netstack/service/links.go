@@ -11,6 +11,7 @@ import (
 // Linked returns the services of another namespace that a pod knows by a name of one label, as [Directory.Local] does for its own.
 // Such a service has a domain in common with a service of the pod, and one of the two links to the other's namespace for that domain.
 // If several namespaces offer the name, it returns none, since the pod could send a password to the wrong one.
+// A link to a fork counts for nothing: it may be left from a deleted project of that name.
 func (d *Directory) Linked(client Pod, name string) (list []Service) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -41,10 +42,16 @@ func (d *Directory) Linked(client Pod, name string) (list []Service) {
 		}
 	}
 
+	list = slices.DeleteFunc(list, func(s Service) bool { return client.Fenced || d.isFork(s.Namespace) })
 	if slices.ContainsFunc(list, func(s Service) bool { return s.Namespace != list[0].Namespace }) {
 		return nil
 	}
 	return list
+}
+
+// isFork reports whether the pods of a namespace are fenced.
+func (d *Directory) isFork(namespace string) bool {
+	return slices.ContainsFunc(d.podsOf(Spec{Key: api.Key{Namespace: namespace}}), func(p Pod) bool { return p.Fenced })
 }
 
 // SplitLink returns the parts of a link of the form NAMESPACE/DOMAIN. A link without a domain is for all of them.

@@ -22,7 +22,7 @@ func userRules() []Rule {
 			"github.com/compose-spec/compose-go/v2", "github.com/distribution/reference", "go.yaml.in/yaml/v4",
 		}, Own: []string{
 			"api", "api/v1", "client", "compose/internal/...", "host", "internal/spec/envfile", "internal/spec/routing",
-			"internal/spec/device", "internal/spec/textfile", "internal/spec/update", "kinds/...", "lifecycle", "sched",
+			"internal/spec/device", "internal/spec/fork", "internal/spec/textfile", "internal/spec/update", "kinds/...", "lifecycle", "sched",
 		}},
 		{
 			Of: "compose/internal/proxy",

@@ -75,7 +75,7 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources, 
 	for _, s := range specs {
 		if secret.Is(s.Key) { // data may depend on its values
 			c.Term.Say("note: %s was kept, because deleting a secret can't be undone; to erase it, run `peer delete %[1]s`", s.Key)
-		} else {
+		} else if !s.isLeftOut(ctx, c.Conn) {
 			keys = append(keys, s.Key)
 		}
 	}

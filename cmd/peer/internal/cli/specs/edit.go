@@ -148,7 +148,7 @@ func (e *editing) apply(ctx context.Context, edited []byte) error {
 	if len(specs) != 1 || specs[0].Key != e.key {
 		return &api.Error{Code: api.SpecInvalid, Message: fmt.Sprintf("the text must describe %s and nothing else", e.key)}
 	}
-	file := []specFile{{specs[0], e.file}}
+	file := []specFile{{Spec: specs[0], file: e.file}}
 	edit := applyEdits(file)[0]
 	edit.BaseRev, edit.MustExist = e.base, true
 	return located(e.c.Change(ctx, noteOf(e.note, file), edit), file)

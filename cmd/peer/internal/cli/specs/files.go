@@ -80,6 +80,8 @@ func remarks(t *terminal.Terminal, project *compose.Project) {
 type specFile struct {
 	api.Spec
 	file string
+	// inFork means that -n or --project has sent it to a fork.
+	inFork bool
 }
 
 // readSpecs reads the documents in files, in directories, and in the standard input for "-". It fails if an
@@ -109,9 +111,9 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 	if err := from.nameProject(c.Keys.GivenNamespace()); err != nil {
 		return nil, nil, err
 	}
-	to := placement{keys: c.Keys, namespace: c.Keys.NamespaceOfNames()}
+	to := placement{keys: c.Keys, conn: c.Conn, say: c.Term.Say, namespace: c.Keys.NamespaceOfNames()}
 	if from.compose.Name != "" && len(from.compose.Files) > 0 {
-		to.project, to.conn = compose.Namespace(from.compose.Name), c.Conn
+		to.project = compose.Namespace(from.compose.Name)
 	}
 	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(ctx, to, files) })
 	if err != nil {
@@ -182,25 +184,28 @@ func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Ca
 	return known
 }
 
+// parseFiles returns the specs of some files, each with the key of its object.
 func parseFiles(ctx context.Context, to placement, files []rawFile) (specs []specFile, err error) {
 	kinds := kindsFor(ctx, to.keys, files)
-	definedIn := map[api.Key]string{}
 	for _, f := range files {
 		parsed, err := kinds.ParseYAML(f.shown, f.data)
 		if err != nil {
 			return nil, err
 		}
-
 		for _, p := range parsed {
-			if p.Key, err = to.place(ctx, kinds, p); err != nil {
-				return nil, fmt.Errorf("%s: %w", f.shown, err)
-			}
-			if other, twice := definedIn[p.Key]; twice {
-				return nil, fmt.Errorf("%s is defined in both %s and %s; remove one of them", p.Key, other, f.shown)
-			}
-			definedIn[p.Key] = f.shown
-			specs = append(specs, specFile{p, f.shown})
+			specs = append(specs, specFile{Spec: p, file: f.shown})
 		}
+	}
+	if specs, err = to.placeAll(ctx, kinds, specs); err != nil {
+		return nil, err
+	}
+
+	definedIn := map[api.Key]string{}
+	for _, s := range specs {
+		if other, twice := definedIn[s.Key]; twice {
+			return nil, fmt.Errorf("%s is defined in both %s and %s; remove one of them", s.Key, other, s.file)
+		}
+		definedIn[s.Key] = s.file
 	}
 	return specs, nil
 }

@@ -1,6 +1,7 @@
 package specs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,6 +20,31 @@ type placement struct {
 	// project is the namespace of --project, or "". It takes the specs whose objects conn doesn't find in the other namespace.
 	project string
 	conn    *command.Connection
+	say     func(format string, args ...any)
+}
+
+// placeAll gives specs their keys. If -n or --project names a fork, it skips those that would change anything outside of that.
+func (p placement) placeAll(ctx context.Context, kinds *api.Catalog, specs []specFile) (placed []specFile, err error) {
+	if len(specs) == 0 {
+		return nil, nil
+	}
+	target, err := forkNamed(ctx, p.conn, cmp.Or(p.project, p.keys.GivenNamespace()))
+	if err != nil {
+		return nil, err
+	}
+
+	for _, s := range specs {
+		if target.Name == "" {
+			if s.Key, err = p.place(ctx, kinds, s.Spec); err != nil {
+				return nil, fmt.Errorf("%s: %w", s.file, err)
+			}
+		} else if s.Key, s.inFork = placeInFork(p.keys, kinds, target, s.Spec); !s.inFork {
+			p.say("note: %s is skipped, since it is outside of the fork %s", s.Key, target.Name)
+			continue
+		}
+		placed = append(placed, s)
+	}
+	return placed, nil
 }
 
 // place returns the key of a spec.
@@ -114,4 +140,5 @@ func (s *sources) nameProject(given string) error {
 // namespaceHelp explains where the objects of files go.
 const namespaceHelp = "A spec without a namespace goes to that of -n, or else of the context or token, and so do the short names in its\n" +
 	"dependsOn and bindsTo. A Compose project keeps its own name, unless -n or --project gives another. --project also takes\n" +
-	"the specs without a namespace, except those whose objects already exist in the default one."
+	"the specs without a namespace, except those whose objects already exist in the default one. If either flag names a\n" +
+	"fork, that gets all specs without a namespace, and those of its source; all others are skipped."

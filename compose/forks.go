@@ -1,0 +1,37 @@
+package compose
+
+import (
+	"context"
+	"maps"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/fork"
+)
+
+// visible returns the objects of some kinds that the caller may read, and that can concern the project. A fork has the names and the
+// inventory of its source, but shares no name, port or host with anyone. So it sees only itself, and no other project sees it.
+func (p *Project) visible(ctx context.Context, c Cluster, kinds ...string) (map[api.Key]api.Fields, error) {
+	forks := map[string]bool{}
+	namespaces, _ := c.Get(ctx, &apiv1.GetRequest{Kind: fork.Key("").Kind}) // an older cluster lacks the kind
+	for _, o := range namespaces.GetObjects() {
+		name := o.GetKey().GetName()
+		_, forks[name] = fork.Read(name, o.GetFields())
+	}
+
+	objects, err := readable(ctx, c, kinds...)
+	maps.DeleteFunc(objects, func(key api.Key, _ api.Fields) bool {
+		return key.Namespace != p.Namespace && (forks[key.Namespace] || forks[p.Namespace])
+	})
+	return objects, err
+}
+
+// hasOwnGuard reports whether a person has given a site a guard for all routes. Labels never do, and a fork's password does not count.
+func hasOwnGuard(f api.Fields) bool {
+	const users = "spec.auth.basic"
+	if f.String(users) == fork.LoginSecret {
+		f = f.Clone()
+		delete(f, users)
+	}
+	return hasGuard(f, "spec")
+}
