@@ -17,10 +17,11 @@ import (
 // backedUpBank deploys the manual's bank with a payment, and backs it up to a directory.
 const backedUpBank = `set -e
 peer secret generate bank/backup password
+peer secret import bank/login <(printf 'user=teller\npassword=cents\n')
 peer apply -n bank -f - <<'END'
 %sEND
 peer wait bank/db
-peer exec bank/db -- psql -U postgres -c 'create table payments as select now() as made'
+peer exec bank/db -- psql -U postgres -c "create role teller login password 'cents'" -c 'create table payments as select now() as made'
 peer volume backup bank/db-0-data
 `
 
