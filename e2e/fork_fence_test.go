@@ -23,7 +23,9 @@ const fencedShop = `
 ---
 {kind: Site, name: inner, spec: {internal: true, to: "web:http"}}
 ---
-{kind: Site, name: shop, spec: {hosts: [shop.example.com], to: "web:http", routes: {open: {path: /ready, to: "web:http", auth: {none: true}}}}}
+kind: Site
+name: shop
+spec: {hosts: [shop.example.com], to: "web:http", routes: {open: {path: /ready, to: "web:http", auth: {none: true}}}}
 ---
 {kind: Allow, name: all, spec: {from: {namespace: "*"}, to: {namespace: "*"}}}
 ---
@@ -178,7 +180,7 @@ func (c *cluster) forkSiteIsPrivate(t *testing.T, password string) {
 	}
 }
 
-// A fork's apps sleep, and it is deleted when its time is over.
+// A fork's apps sleep, and it is deleted when its time is over. A machine that is cut off does not promise to keep it.
 func TestAForkGoesAway(t *testing.T) {
 	c := need(t)
 	const app = `{kind: Deployment, name: web, spec: {stop: {grace: 1s}, volumes: {data: {type: directory}},
@@ -188,11 +190,17 @@ func TestAForkGoesAway(t *testing.T) {
 	c.must(t, 2, "fork", "shop", "pr", "--sleep", "1s")
 	c.awaitAsleep(t, "pr/"+c.podOf(t, "pr", "web"))
 
+	c.must(t, 2, "fork", "shop", "pr", "--for", "1h", "--no-wait")
+	check(t, c.lab.Partition([][]int{{2}, {1, 3}}))
+	refuses(t, c.ask(t, 2, "", "fork", "--lift", "pr"), "the end of a fork is up to the voters")
+	refuses(t, c.ask(t, 2, "", "fork", "shop", "pr", "--for", "0s"), "the end of a fork is up to the voters")
+	check(t, c.lab.Heal())
+
 	c.must(t, 2, "fork", "shop", "pr", "--for", "1s", "--no-wait")
 	for _, key := range []string{"deployment/pr/web", "volume/pr/web-0-data", "namespace/pr"} {
 		c.awaitGone(t, 3, key)
 	}
-	refuses(t, c.ask(t, 1, "", "rollback", "project/pr"), "belonged to a fork")
+	refuses(t, c.ask(t, 1, "", "rollback", "project/pr"), "was a fork, and is gone with its fence")
 	c.awaitReady(t, 1, "deployment/shop/web")
 }
 

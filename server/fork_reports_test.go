@@ -48,6 +48,7 @@ func TestAlertsHearOfNoForkButOfALaterProjectWithItsName(t *testing.T) {
 		}
 	}))
 
+	m.admin.fork(&apiv1.ForkRequest{Name: "pr", Lift: true})
 	m.admin.apply(workload("Pod pr/own", "env: {A: '${config/missing:a}'}"))
 	hears("after the name is used again", true)
 }

@@ -7,24 +7,22 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/data/backups"
 	"starling.dev/starling/internal/data/forks"
-	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/volumes"
 )
 
 // Fork makes a fenced copy of a project, or changes one.
 func (s *Server) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkResponse, error) {
-	setOf := func(c forks.Change) changes.Set {
-		return changes.Set{Author: c.Author, Message: c.Message, Edits: c.Edits, Confined: true, Implied: []api.Key{fork.Key(c.Fork)}}
-	}
 	forker := forks.Forker{
 		Read: s.read, Snapshots: s.changes.Snapshots, Vault: s.cfg.Vault, Privileges: s.privileges, Trail: s.trail,
 		Plan: func(ctx context.Context, c forks.Change) (*apiv1.PlanResponse, error) {
-			return s.changes.Plan(ctx, setOf(c))
+			return s.changes.Plan(ctx, s.setOfFork(c))
 		},
 		Write: func(ctx context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
-			return s.changes.Write(ctx, setOf(c))
+			return s.changes.Write(ctx, s.setOfFork(c))
 		},
 	}
 	return forker.Fork(ctx, req)
@@ -32,10 +30,26 @@ func (s *Server) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkR
 
 // ExpireForks deletes the forks whose time is over, until the context ends.
 func ExpireForks(ctx context.Context, s *Server) error {
-	commit := func(ctx context.Context, change project.Change, basis []api.Key) error {
-		return Commit(ctx, s, forks.Author, change, basis)
+	write := func(ctx context.Context, c forks.Change) error {
+		_, err := s.changes.Write(ctx, s.setOfFork(c))
+		return err
 	}
-	return forks.Expiry{Read: s.read, Commit: commit, Log: s.cfg.Logger}.Run(ctx, s.cfg.Driver.Turned)
+	return forks.Expiry{Read: s.read, Write: write, Log: s.cfg.Logger}.Run(ctx, s.cfg.Driver.Turned)
+}
+
+func (s *Server) setOfFork(c forks.Change) changes.Set {
+	namespace := []api.Key{fork.Key(c.Fork)}
+	set := changes.Set{Author: c.Author, Message: c.Message, Edits: c.Edits, Guard: c.Guard, Exempt: namespace}
+	if c.DecidesEnd {
+		voters := updater.Voters{Read: s.read, StatusOn: s.statusOn}
+		set.Precondition = func(ctx context.Context) error {
+			if err := voters.Confirm(ctx, namespace); err != nil {
+				return wire.Error(api.Errorf(api.NoMajority, "the end of a fork is up to the voters, but %w; nothing was changed", err))
+			}
+			return nil
+		}
+	}
+	return set
 }
 
 // copyForFork copies the data of a volume for a fork, on this machine, or says what that would cost.

@@ -161,12 +161,14 @@ func TestAForkIsRefusedBeforeItCopies(t *testing.T) {
 	m.addDatabase("shop", "")
 	m.admin.apply(object("Config bank/x", "values: {a: b}"), object("Site bank/x", "hosts: [bank.example.com], to: 'x:80'"),
 		"{kind: Namespace, name: shop, spec: {quota: {pods: 0}}}")
+	m.admin.fork(&apiv1.ForkRequest{Source: "bank", Name: "pr"})
 	before := m.snapshots()
 	m.onPause = func() { t.Error("the database was paused") }
 
 	for text, req := range map[string]*apiv1.ForkRequest{
 		"bank exists, and is no fork of shop":  {Source: "shop", Name: "bank"},
 		"can't be named default":               {Source: "shop", Name: "default"},
+		"pr is a fork itself":                  {Source: "pr", Name: "copy"},
 		"the project nothing has no objects":   {Source: "nothing", Name: "copy"},
 		"belongs to a site of another project": {Source: "shop", Name: "copy", Hosts: []string{"Bank.example.com"}},
 		"is not the name of one host":          {Source: "shop", Name: "copy", Hosts: []string{"*.example.com"}},
@@ -207,8 +209,8 @@ func TestADeployExtendsAFork(t *testing.T) {
 
 func TestTheMarksOfAForkStayInIt(t *testing.T) {
 	m := newMachine(t)
-	m.admin.apply(workload("Pod shop/db", "mounts: {data: {path: /d}}", "volumes: {data: {disposable: true}}", "require: {node.fence: 'true'}"),
-		"{kind: Namespace, name: shop, lifecycle: {fork: {source: bank, lifetime: 1s}}}")
+	m.admin.apply(workload("Pod shop/db", "mounts: {data: {path: /d}}", "volumes: {data: {disposable: true}}",
+		"require: {node.fence: 'true'}"), "{kind: Namespace, name: shop, lifecycle: {fork: {source: bank, lifetime: 1s}}}")
 
 	if m.fieldsOf("pod/shop/db").Has(fork.WorkloadMark) || m.fieldsOf("volume/shop/db-data").Has("spec.disposable") {
 		t.Error("an export of a fork has marked production")

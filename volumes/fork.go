@@ -26,7 +26,7 @@ func ForkCost(ctx context.Context, s *Store, key api.Key) Cost {
 
 // ForkSnapshot is like [TakeSnapshot], for a volume of another name.
 func ForkSnapshot(ctx context.Context, s *Store, key, into api.Key, tag string) (record.Data, error) {
-	for _, n := range []*volumeDir{s.name(key), s.name(into)} { // no fork is the source of its source, so this order is the only one
+	for _, n := range []*volumeDir{s.name(key), s.name(into)} { // no fork is a source, so this order is the only one
 		if err := n.receiving.take(ctx); err != nil {
 			return record.Data{}, err
 		}

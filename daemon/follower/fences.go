@@ -41,19 +41,20 @@ type lookup struct {
 func (s *fences) subscribe(changed func()) *subscription {
 	s.forks, s.lookups = map[string]fork.Fork{}, map[string]map[lookup]time.Time{}
 	update := func(k api.Key, o *lifecycle.Object) {
-		_, was := s.forks[k.Name]
+		before := s.forks[k.Name]
 		delete(s.forks, k.Name)
 		if o != nil && !o.Deleted {
 			if f, is := fork.Read(k.Name, o.Fields); is {
+				f.Ends = time.Time{} // each deploy moves it
 				s.forks[k.Name] = f
 			}
 		}
 
-		_, is := s.forks[k.Name]
+		after, is := s.forks[k.Name]
 		if !is {
 			delete(s.lookups, k.Name)
 		}
-		if was || is {
+		if !maps.Equal(before.Fields(), after.Fields()) {
 			changed()
 		}
 	}
@@ -112,9 +113,11 @@ func (f *Follower) OpenFence(ctx context.Context, namespace, host string, addres
 func (f *Follower) planFences() (plan policy.Fences) {
 	links := map[string][]string{} // by fork
 	var fenced []string
-	for _, p := range f.directory.PodsIf(func(p service.Pod) bool { return p.Fenced && (p.Machine == f.cfg.Self || p.Home == f.cfg.Self) }) {
-		link := netstack.HostLink(f.cfg.Scope, p.ID)
-		links[p.Namespace], fenced = append(links[p.Namespace], link), append(fenced, link)
+	for _, p := range f.directory.FencedPods() {
+		if p.Machine == f.cfg.Self || p.Home == f.cfg.Self {
+			link := netstack.HostLink(f.cfg.Scope, p.ID)
+			links[p.Namespace], fenced = append(links[p.Namespace], link), append(fenced, link)
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(links)) {
 		slices.Sort(links[name])

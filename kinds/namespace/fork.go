@@ -20,18 +20,20 @@ var forkFields = []api.Field{
 		Doc: "The destinations that its pods may reach: hosts, also as *.example.com or *, addresses, ranges, and project/NAME, each " +
 			"with an optional :PORT. Only the hosts resolve outside the cluster. A host opens the addresses that a pod has looked up " +
 			"for it, with all else that they serve. Each stays open for at least an hour, or until the peer restarts; while that is " +
-			"away, no such name resolves. No range leads to pods, but one with a machine's address leads to its sites and " +
-			"published ports. Allows still apply."},
+			"away, no such name resolves. A machine keeps at most 1024 of them open for a fork. No range leads to pods, but one with a " +
+			"machine's address leads to its sites and published ports. Allows still apply."},
 	{Path: fork.FieldSleep, Type: api.TypeDuration, Since: features.Forks,
 		Doc: "The spec.sleep of its deployments that have ports, and none of their own."},
 	{Path: fork.FieldLifetime, Type: api.TypeDuration, Since: features.Forks,
 		Doc: "How long it lasts after the last apply, deploy or `peer fork`."},
 	{Path: fork.FieldEnds, Type: api.TypeTime, Since: features.Forks,
-		Doc: "When it is deleted with its data. That needs a majority of the voters, and follows the clock of the first one."},
+		Doc: "When it is deleted with its data. That follows the clock of the first voter. It needs a majority of the voters, and so does " +
+			"the removal of an end."},
 }
 
 var forkGroup = api.Group{Path: fork.Group,
 	Doc: "Makes the namespace a fork. Only `peer fork` changes these fields, and the Namespace goes with the fork's last object. " +
+		"Its name then takes no specs until it is forked again, or lifted. A fork can't be the source of another. " +
 		"Its pods reach only each other, its internal sites, and the destinations of allow. " +
 		"Each spec that is written to it loses what the fence can't cover: host, interfaces, routes, nameservers, devices, cdi, " +
 		"privileged, anySyscall, setuid, added capabilities, rtprio, and references to objects of other namespaces. It also loses " +

@@ -26,6 +26,8 @@ type Directory struct {
 	servicesIn, linkingTo map[string]map[api.Key]struct{}
 	// on holds the pods of each machine.
 	on map[string]map[api.Key]struct{}
+	// fenced lists the pods of forks by namespace.
+	fenced map[string]map[api.Key]struct{}
 }
 
 // NewDirectory returns an empty Directory that is not synced.
@@ -35,6 +37,7 @@ func NewDirectory() *Directory {
 		pods: map[api.Key]Pod{}, services: map[api.Key]Service{}, machines: map[string]Machine{}, owners: map[netip.Addr]Owner{},
 		labelled: labels.Index[api.Key]{}, selectors: labels.Index[api.Key]{},
 		servicesIn: map[string]map[api.Key]struct{}{}, linkingTo: map[string]map[api.Key]struct{}{}, on: map[string]map[api.Key]struct{}{},
+		fenced: map[string]map[api.Key]struct{}{},
 	}
 }
 
@@ -217,6 +220,9 @@ func (d *Directory) addPod(p Pod, dirty map[api.Key]bool) {
 	d.pods[p.Key] = p
 	d.labelled.Add(p.Key, p.terms())
 	add(d.on, p.Machine, p.Key)
+	if p.Fenced {
+		add(d.fenced, p.Namespace, p.Key)
+	}
 	for _, a := range []netip.Addr{p.Address, p.Alias} {
 		d.passOwner(netip.Addr{}, a, Owner{}, Owner{Pod: &p})
 	}
@@ -231,6 +237,7 @@ func (d *Directory) removePod(k api.Key, dirty map[api.Key]bool) {
 	delete(d.pods, k)
 	d.labelled.Remove(k, p.terms())
 	remove(d.on, p.Machine, k)
+	remove(d.fenced, p.Namespace, k)
 	for _, a := range []netip.Addr{p.Address, p.Alias} {
 		if o := d.owners[a]; o.Pod != nil && o.Pod.Key == k {
 			delete(d.owners, a)

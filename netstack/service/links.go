@@ -42,16 +42,11 @@ func (d *Directory) Linked(client Pod, name string) (list []Service) {
 		}
 	}
 
-	list = slices.DeleteFunc(list, func(s Service) bool { return client.Fenced || d.isFork(s.Namespace) })
+	list = slices.DeleteFunc(list, func(s Service) bool { return client.Fenced || len(d.fenced[s.Namespace]) > 0 })
 	if slices.ContainsFunc(list, func(s Service) bool { return s.Namespace != list[0].Namespace }) {
 		return nil
 	}
 	return list
-}
-
-// isFork reports whether the pods of a namespace are fenced.
-func (d *Directory) isFork(namespace string) bool {
-	return slices.ContainsFunc(d.podsOf(Spec{Key: api.Key{Namespace: namespace}}), func(p Pod) bool { return p.Fenced })
 }
 
 // SplitLink returns the parts of a link of the form NAMESPACE/DOMAIN. A link without a domain is for all of them.

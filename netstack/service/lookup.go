@@ -108,6 +108,19 @@ func (d *Directory) PodsIf(wanted func(Pod) bool) (list []Pod) {
 	return list
 }
 
+// FencedPods returns the pods of forks, in no particular order.
+func (d *Directory) FencedPods() (list []Pod) {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+
+	for _, keys := range d.fenced {
+		for k := range keys {
+			list = append(list, d.pods[k])
+		}
+	}
+	return list
+}
+
 // PodsOn returns the addresses of a machine's pods, also the second ones, sorted.
 func (d *Directory) PodsOn(machine string) []netip.Addr {
 	d.mu.RLock()

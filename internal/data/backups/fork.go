@@ -20,23 +20,26 @@ func ForFork(ctx context.Context, store *volumes.Store, key, into api.Key, req *
 		return nil, api.Errorf(api.NotFound, "%s is not in this machine's log", key)
 	}
 
-	out := &apiv1.VolumeSnapshot{}
-	return out, store.Repository(ctx, key, volume.Backup(key, known.Live.Fields), func(r restic.Repository) error {
-		list, err := r.Snapshots(ctx)
-		if err != nil {
-			return err
-		}
-		b, err := lastBefore(list, req.GetBeforeMs(), known.Owns)
-		if err != nil {
-			return err
-		}
-
-		out.TimeMs = b.Time.UnixMilli()
-		if req.GetTag() != "" {
-			out.Name, err = volumes.ForkBackup(ctx, store, host.Volume{Key: into, Size: known.Live.Size}, r, b, req.GetTag())
-		}
+	var repository restic.Repository
+	var list []restic.Snapshot
+	err := store.Repository(ctx, key, volume.Backup(key, known.Live.Fields), func(r restic.Repository) (err error) {
+		repository = r
+		list, err = r.Snapshots(ctx)
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	b, err := lastBefore(list, req.GetBeforeMs(), known.Owns)
+	if err != nil {
+		return nil, err
+	}
+
+	out := &apiv1.VolumeSnapshot{TimeMs: b.Time.UnixMilli()}
+	if req.GetTag() != "" { // the source's backups don't wait for it; if one of them prunes the repository, only the fork fails
+		out.Name, err = volumes.ForkBackup(ctx, store, host.Volume{Key: into, Size: known.Live.Size}, repository, b, req.GetTag())
+	}
+	return out, err
 }
 
 // lastBefore returns the last backup before a time, of a list from old to new. Without a time, it returns the last of the volume's own,

@@ -1,6 +1,7 @@
 package forks
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/confine"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -32,7 +34,7 @@ func (d *draft) chooseData(c *peer.Core, req *apiv1.ForkRequest) *api.Error {
 			d.notes = append(d.notes, fmt.Sprintf("%s has no backups, so %s is empty", v.Key, d.own(v.Key)))
 			continue
 		case fromBackup && !c.Cluster(nil).Member(take.Machine).Alive:
-			take.Machine = c.Self().Name
+			take.Machine = cmp.Or(machineFor(c, d.settings.Source), take.Machine)
 		case fromBackup:
 		case v.Claim.Machine == "": // it has never had data
 			continue
@@ -42,10 +44,30 @@ func (d *draft) chooseData(c *peer.Core, req *apiv1.ForkRequest) *api.Error {
 		d.takes = append(d.takes, take)
 	}
 
+	for _, v := range volumesIn(c, d.settings.Name) {
+		if confine.Written(c, volume.Key(d.settings.Source, v.Key.Name)) == nil {
+			d.notes = append(d.notes, fmt.Sprintf("%s is emptied, since %s has no such volume", v.Key, d.settings.Source))
+		}
+	}
 	if fromBackup && len(d.takes) == 0 {
 		return api.Errorf(api.NotFound, "no volume of %s has backups; see `peer explain volume.spec.backup`", d.settings.Source)
 	}
 	return nil
+}
+
+// machineFor returns a reachable machine that may have the data of a namespace, or "". It prefers this one.
+func machineFor(c *peer.Core, namespace string) string {
+	cluster, allowed := c.Cluster(nil), selector.Of(c.Cluster(nil), namespace)
+	names := []string{c.Self().Name}
+	for _, o := range cluster.Objects("Machine") {
+		names = append(names, o.Key.Name)
+	}
+	for _, name := range names {
+		if cluster.Member(name).Alive && allowed.Allows(cluster, name) {
+			return name
+		}
+	}
+	return ""
 }
 
 func volumesIn(c *peer.Core, namespace string) (list []volume.State) {

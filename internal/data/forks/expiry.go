@@ -3,6 +3,7 @@ package forks
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -19,10 +20,9 @@ const Author = "loop-fork"
 
 // Expiry deletes the forks whose time is over, while its machine is the first reachable voter.
 type Expiry struct {
-	Read sources.Read
-	// Commit writes a change, if a majority of the voters has the same revisions of some objects as this machine.
-	Commit func(ctx context.Context, change projects.Change, basis []api.Key) error
-	Log    *slog.Logger
+	Read  sources.Read
+	Write func(context.Context, Change) error
+	Log   *slog.Logger
 }
 
 // Run runs rounds until the context ends. While no fork has an end, it waits for the core's next turn.
@@ -39,7 +39,7 @@ func (e Expiry) Run(ctx context.Context, turned func() <-chan struct{}) error {
 
 // round deletes the forks that are due, and reports whether any has an end. A deletion that fails is retried.
 func (e Expiry) round(ctx context.Context) (waits bool) {
-	due := map[api.Key]projects.Change{}
+	var due []Change
 	_ = e.Read(ctx, func(c *peer.Core) *api.Error { // it fails only when the peer stops
 		for _, o := range c.Objects(fork.Key("").Kind) {
 			f, isFork := fork.Of(c.Cluster(nil), o.Key.Name)
@@ -49,27 +49,42 @@ func (e Expiry) round(ctx context.Context) (waits bool) {
 
 			waits = true
 			if c.Cluster(nil).Now().After(f.Ends) && c.Synced() && projects.Leads(c) {
-				due[o.Key] = deletion(c, f)
+				due = append(due, deletion(c, f))
 			}
 		}
 		return nil
 	})
 
-	for key, change := range due {
-		if err := e.Commit(ctx, change, []api.Key{key}); err != nil && ctx.Err() == nil {
-			e.Log.Warn("can't delete a fork whose time is over", "fork", key.Name, "error", err)
+	for _, change := range due {
+		if err := e.Write(ctx, change); err != nil && ctx.Err() == nil {
+			e.Log.Warn("can't delete a fork whose time is over", "fork", change.Fork, "error", err)
 		}
 	}
 	return waits
 }
 
-// deletion returns the change that deletes a fork with its data. It fails if the fork has been extended or lifted meanwhile.
-func deletion(c *peer.Core, f fork.Fork) projects.Change {
-	change := projects.Change{Message: "the fork's time is over"}
-	for _, o := range confine.Objects(c, f.Name) {
-		change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: o.Key})
+// deletion returns the change that deletes a fork with its data. It fails if the fork has been extended or lifted meanwhile, or has
+// other objects.
+func deletion(c *peer.Core, f fork.Fork) Change {
+	change := Change{Fork: f.Name, Author: Author, Message: "the fork's time is over", DecidesEnd: true}
+	keys := keysOf(c, f.Name)
+	for _, key := range append(slices.Clone(keys), fork.Key(f.Name)) {
+		change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: key})
 	}
-	namespace, _ := c.See(fork.Key(f.Name))
-	change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: fork.Key(f.Name), Base: namespace.Folded.Heads()[0]})
+
+	change.Guard = func(c *peer.Core) *api.Error {
+		if now, _ := fork.Of(c.Cluster(nil), f.Name); !now.Ends.Equal(f.Ends) || !slices.Equal(keys, keysOf(c, f.Name)) {
+			return api.Errorf(api.Conflict, "it has changed meanwhile")
+		}
+		return nil
+	}
 	return change
+}
+
+// keysOf returns the keys of a project's objects.
+func keysOf(c *peer.Core, name string) (keys []api.Key) {
+	for _, o := range confine.Objects(c, name) {
+		keys = append(keys, o.Key)
+	}
+	return keys
 }

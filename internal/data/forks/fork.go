@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds/features"
@@ -40,14 +41,21 @@ type Forker struct {
 type Change struct {
 	Fork, Author, Message string
 	Edits                 []peer.Edit
+	Guard                 confine.Guard
+	// DecidesEnd means that it deletes the fork for its time, or removes its end. That needs a majority of the voters to have the same
+	// Namespace, so that the two sides of a partition can't do both.
+	DecidesEnd bool
 }
 
 // draft is a fork's change set without its data.
 type draft struct {
 	settings fork.Fork
 	existed  bool
-	edits    []peer.Edit
-	notes    []string
+	// hadEnd is true if it existed with an end.
+	hadEnd bool
+	guard  confine.Guard
+	edits  []peer.Edit
+	notes  []string
 	// takes lists the source's volumes whose data the fork gets.
 	takes []rollback.Take
 }
@@ -112,7 +120,7 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 		if d.settings, d.existed, fault = settingsFor(c, req); fault != nil {
 			return fault
 		}
-		source = readProject(c, req)
+		source, d.guard = readProject(c, req), guardOf(c, req, d.existed)
 		return source.mayCopy(caller, f.Privileges, c)
 	})
 	if err == nil && !d.existed {
@@ -131,6 +139,17 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 		return d.chooseData(c, req)
 	})
 	return d, err
+}
+
+// guardOf returns a Guard that fails once the target of a request is not what it is now.
+func guardOf(c *peer.Core, req *apiv1.ForkRequest, exists bool) confine.Guard {
+	unchanged := confine.Unchanged(c, []peer.Edit{{Key: fork.Key(req.GetName())}})
+	return func(c *peer.Core) *api.Error {
+		if fault := unchanged(c); fault != nil || exists || !isTaken(c, req.GetName()) {
+			return fault
+		}
+		return noFork(req)
+	}
 }
 
 func checkRequest(req *apiv1.ForkRequest) *api.Error {
@@ -173,7 +192,10 @@ func (d draft) set(req *apiv1.ForkRequest) Change {
 	if d.existed && req.GetRefresh() {
 		message = "refresh from " + req.GetSource()
 	}
-	return Change{Fork: req.GetName(), Author: req.GetAuthor(), Message: message, Edits: d.edits}
+	return Change{
+		Fork: req.GetName(), Author: req.GetAuthor(), Message: message, Edits: d.edits, Guard: d.guard,
+		DecidesEnd: d.hadEnd && d.settings.Lifetime == 0,
+	}
 }
 
 func (d draft) describe(plan *apiv1.PlanResponse) *apiv1.ForkResponse {

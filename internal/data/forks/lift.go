@@ -13,9 +13,11 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// lift makes a fork an ordinary project. Its specs regain nothing before their next apply.
+// lift makes a fork an ordinary project. Its specs regain nothing before their next apply. A deleted fork gets an empty Namespace,
+// which frees its name.
 func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.ForkResponse, err error) {
 	set := Change{Fork: req.GetName(), Author: req.GetAuthor(), Message: "lift the fence"}
+	out = &apiv1.ForkResponse{}
 	var settings fork.Fork
 	err = f.Read(ctx, func(c *peer.Core) *api.Error {
 		caller := access.CallerOf(ctx)
@@ -23,18 +25,21 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 			return fault
 		}
 
-		var isFork bool
-		if settings, isFork = fork.Of(c.Cluster(nil), req.GetName()); !isFork {
+		if live, exists := fork.Of(c.Cluster(nil), req.GetName()); exists {
+			settings, set.Edits, set.DecidesEnd = live, lifted(c, live), live.Lifetime > 0
+		} else if gone, was := fork.Gone(c.Incarnations, req.GetName()); was {
+			settings, set.Edits = gone, []peer.Edit{{Kind: peer.EditApply, Key: fork.Key(gone.Name), MustNotExist: true}}
+		} else {
 			return api.Errorf(api.NotFound, "%s is no fork; `peer apps` shows the forks", req.GetName())
 		}
-		set.Edits = lifted(c, settings)
+		set.Guard, out.Existed = confine.Unchanged(c, set.Edits), fork.Is(c.Cluster(nil), req.GetName())
 		return caller.May(opening(settings.Source, "lifting a fence takes"))
 	})
 	if err != nil {
 		return nil, err
 	}
 
-	out = &apiv1.ForkResponse{Existed: true, Settings: settings.Fields()}
+	out.Settings = settings.Fields()
 	if req.GetPlanOnly() {
 		_, err = f.Plan(ctx, set)
 		return out, err
@@ -49,11 +54,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 // lifted returns the edits that remove all marks of a fork.
 func lifted(c *peer.Core, settings fork.Fork) (edits []peer.Edit) {
 	keys := []api.Key{fork.Key(settings.Name)} // first, since a pod without its mark can't stay in a fork
-	for _, o := range confine.Objects(c, settings.Name) {
-		keys = append(keys, o.Key)
-	}
-
-	for _, key := range keys {
+	for _, key := range append(keys, keysOf(c, settings.Name)...) {
 		before := confine.Written(c, key)
 		if e := confine.Patch(peer.Edit{Key: key}, before, withoutSleep(confine.Unmark(before), settings)); len(e.Unset) > 0 {
 			edits = append(edits, e)

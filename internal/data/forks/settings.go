@@ -25,12 +25,14 @@ const (
 func settingsFor(c *peer.Core, req *apiv1.ForkRequest) (f fork.Fork, exists bool, fault *api.Error) {
 	cluster, name, source := c.Cluster(nil), req.GetName(), req.GetSource()
 	f, exists = fork.Of(cluster, name)
-	isTaken := exists || confine.Written(c, fork.Key(name)) != nil || len(confine.Objects(c, name)) > 0
+	above, isCopy := fork.Of(cluster, source)
 	switch {
 	case len(confine.Objects(c, source)) == 0:
 		return f, exists, api.Errorf(api.NotFound, "the project %s has no objects; `peer get namespaces` lists the projects", source)
-	case isTaken && f.Source != source:
-		return f, exists, api.Errorf(api.AlreadyExists, "%s exists, and is no fork of %s; nothing was changed. Choose another name", name, source)
+	case isCopy: // its admins could otherwise let out the secrets of its source
+		return f, exists, api.Errorf(api.Invalid, "%s is a fork itself; nothing was changed. Fork its source %s instead", source, above.Source)
+	case isTaken(c, name) && f.Source != source:
+		return f, exists, noFork(req)
 	case !exists:
 		f = fork.Fork{Name: name, Source: source, Sleep: defaultSleep}
 	}
@@ -50,6 +52,16 @@ func settingsFor(c *peer.Core, req *apiv1.ForkRequest) (f fork.Fork, exists bool
 		f.Hosts, fault = hostsFor(cluster, f, req.GetHosts())
 	}
 	return f, exists, fault
+}
+
+// isTaken reports whether a project has a Namespace, or any object.
+func isTaken(c *peer.Core, name string) bool {
+	return confine.Written(c, fork.Key(name)) != nil || len(confine.Objects(c, name)) > 0
+}
+
+func noFork(req *apiv1.ForkRequest) *api.Error {
+	const format = "%s exists, and is no fork of %s; nothing was changed. Choose another name"
+	return api.Errorf(api.AlreadyExists, format, req.GetName(), req.GetSource())
 }
 
 func exitsWith(exits []fork.Exit, added []string) ([]fork.Exit, *api.Error) {

@@ -66,7 +66,8 @@ func agree(own string, revisions []string) bool {
 	return len(answers) > len(revisions)/2 && !slices.ContainsFunc(answers, func(r string) bool { return r != own })
 }
 
-// revisionOn returns an object's revision on a machine, or "" if that does not answer.
+// revisionOn returns an object's revision on a machine, or "" if that does not answer. It adds the lifecycle fields of the
+// object's summary, such as the end of a fork, since they have no revisions.
 func (v Voters) revisionOn(ctx context.Context, machine string, key api.Key) string {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -75,5 +76,6 @@ func (v Voters) revisionOn(ctx context.Context, machine string, key api.Key) str
 	if err != nil || len(got.GetObjects()) == 0 {
 		return ""
 	}
-	return got.GetObjects()[0].GetObject().GetRev()
+	o := got.GetObjects()[0].GetObject()
+	return fmt.Sprint(o.GetRev(), api.Fields(o.GetFields()).Sub("lifecycle"))
 }

@@ -174,9 +174,9 @@ func helperRules() []Rule {
 		}},
 		{Of: "internal/data/forks", Own: []string{
 			"api", "api/v1", "host", "internal/auth/access", "internal/auth/audit", "internal/auth/trail", "internal/base/wake",
-			"internal/data/project", "internal/data/rollback", "internal/data/snapshots", "internal/machine/sources",
-			"internal/spec/admit", "internal/spec/confine", "internal/spec/fork", "internal/spec/update", "internal/spec/wire",
-			"kinds/...", "lifecycle", "peer", "vault",
+			"internal/data/project", "internal/data/rollback", "internal/data/snapshots", "internal/machine/sources", "internal/spec/admit",
+			"internal/spec/confine", "internal/spec/fork", "internal/spec/update", "internal/spec/wire", "kinds/...", "kinds/selector",
+			"lifecycle", "peer", "vault",
 		}},
 		{Of: "internal/spec/update", Own: []string{"api"}},
 		{Of: "internal/spec/textfile"},

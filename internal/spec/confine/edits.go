@@ -18,8 +18,8 @@ import (
 // Result is a change set that may be written.
 type Result struct {
 	Edits []peer.Edit
-	// Implied lists the Namespaces that go with the last objects of their forks. Their edits take no right.
-	Implied []api.Key
+	// Exempt lists the Namespaces that go with the last objects of their forks. Their edits take no right.
+	Exempt []api.Key
 	// Extension holds the edits that give the forks their new end, once the change set is written.
 	Extension []peer.Edit
 	// Notes name the changes, for people.
@@ -27,14 +27,16 @@ type Result struct {
 }
 
 // Applies reports whether [Edits] has anything to do.
-func Applies(c lifecycle.Cluster, edits []peer.Edit) bool {
-	return slices.ContainsFunc(edits, func(e peer.Edit) bool { return len(marksOf(e.Fields)) > 0 || fork.Is(c, namespace.Of(e.Key)) })
+func Applies(c *peer.Core, edits []peer.Edit) bool {
+	return slices.ContainsFunc(edits, func(e peer.Edit) bool {
+		return len(marksOf(e.Fields)) > 0 || fork.Is(c.Cluster(nil), namespace.Of(e.Key)) || checkNotGone(c, e) != nil
+	})
 }
 
 // Edits confines the edits that are for forks, and removes the marks of forks from the others.
 func Edits(c *peer.Core, edits []peer.Edit) (r Result, fault *api.Error) {
 	cluster := c.Cluster(nil)
-	if !Applies(cluster, edits) {
+	if !Applies(c, edits) {
 		return Result{Edits: edits}, nil
 	}
 	if fault := checkAlone(cluster, edits); fault != nil {
@@ -49,11 +51,15 @@ func Edits(c *peer.Core, edits []peer.Edit) (r Result, fault *api.Error) {
 			forks[name] = New(c, settings)
 		}
 
+		if fault := checkNotGone(c, e); fault != nil {
+			return r, fault
+		}
+
 		keep := true
 		if inFork {
 			e, keep = forks[name].Edit(e)
-		} else if e, fault = unmarked(c, e); fault != nil {
-			return r, fault
+		} else if len(marksOf(e.Fields)) > 0 { // an export of a fork must neither fence its new project, nor make its data disposable
+			e.Fields = Unmark(e.Fields)
 		}
 		if keep {
 			r.Edits = append(r.Edits, e)
@@ -114,7 +120,7 @@ func (r *Result) endIfEmpty(c *peer.Core, name string) *api.Error {
 		return api.Errorf(api.Invalid, "%s holds the fence of a fork that still has objects; nothing was changed. "+
 			"`peer delete project/%[2]s --with-data` deletes the fork, and `peer fork --lift %[2]s` makes it an ordinary project", key, name)
 	case !remains && !deleted[key]:
-		r.Edits, r.Implied = append(r.Edits, peer.Edit{Kind: peer.EditDelete, Key: key}), append(r.Implied, key)
+		r.Edits, r.Exempt = append(r.Edits, peer.Edit{Kind: peer.EditDelete, Key: key}), append(r.Exempt, key)
 	}
 	return nil
 }
@@ -146,24 +152,18 @@ func Written(c *peer.Core, key api.Key) api.Fields {
 	return seen.Folded.Values()
 }
 
-// unmarked returns an edit for a namespace that is no fork. An export of a fork's object must neither fence its new project, nor make
-// the data there disposable. A rollback must not bring back a deleted fork without its fence.
-func unmarked(c *peer.Core, e peer.Edit) (peer.Edit, *api.Error) {
-	marks, name := marksOf(e.Fields), namespace.Of(e.Key)
-	if len(marks) == 0 {
-		return e, nil
+// checkNotGone refuses an edit that would bring back a deleted fork without its fence: a rollback, or the late deploy of a preview,
+// whose files may also have specs for the source.
+func checkNotGone(c *peer.Core, e peer.Edit) *api.Error {
+	if e.Kind != peer.EditApply {
+		return nil
 	}
-
-	wasFork := false
-	if all := c.Incarnations(fork.Key(name)); len(all) > 0 {
-		_, wasFork = fork.Read(name, all[len(all)-1].Values())
+	f, isGone := fork.Gone(c.Incarnations, namespace.Of(e.Key))
+	if !isGone {
+		return nil
 	}
-	if wasFork && e.Undo {
-		return e, api.Errorf(api.Invalid, "%s belonged to a fork, which is gone with its fence; nothing was changed. "+
-			"Make a new one with `peer fork`", e.Key)
-	}
-	e.Fields = Unmark(e.Fields)
-	return e, nil
+	return api.Errorf(api.Invalid, "%s was a fork, and is gone with its fence; nothing was changed. `peer fork %s %[1]s` makes it again, "+
+		"and `peer fork --lift %[1]s` frees its name for an ordinary project", f.Name, f.Source)
 }
 
 // Unmark returns fields without those that only a fork has.

@@ -1,6 +1,8 @@
 package fork
 
 import (
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 )
@@ -48,12 +50,24 @@ func lastEnd(namespaces []*crdt.Object) (end uint64) {
 		if !api.Fields(o.Values()).Has(FieldSource) {
 			continue
 		}
-		if !o.Deleted() {
+		if o.HoldsName() {
 			return notYet
+		}
+		if !o.Deleted() { // it has lost against a concurrent fork, and keeps its fields when that is lifted
+			continue
 		}
 		for _, rev := range o.Revs() {
 			end = max(end, rev.HLC)
 		}
 	}
 	return end
+}
+
+// Gone returns the deleted fork that had a name last, if no Namespace has had it since.
+func Gone(history History, name string) (Fork, bool) {
+	all := history(Key(name))
+	if len(all) == 0 || slices.ContainsFunc(all, (*crdt.Object).HoldsName) {
+		return Fork{}, false
+	}
+	return Read(name, all[len(all)-1].Values())
 }

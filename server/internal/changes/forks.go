@@ -23,21 +23,34 @@ func (s Set) isCheap() bool {
 
 // confine returns a change set as forks may have it.
 func (w Writer) confine(ctx context.Context, set Set) (_ Set, r confine.Result, err error) {
-	if set.Confined {
+	if set.Guard != nil {
 		return set, r, nil
 	}
 	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
+		set.Guard = confine.Unchanged(c, set.Edits)
 		r, fault = confine.Edits(c, set.Edits)
 		return fault
 	})
-	set.Edits, set.Implied, set.Confined = r.Edits, r.Implied, true
+	set.Edits, set.Exempt = r.Edits, r.Exempt
 	return set, r, err
 }
 
-// extend writes the new ends of forks, and returns a warning if that fails. They are a change set of their own, which no rollback undoes.
-func (w Writer) extend(ctx context.Context, author string, edits []peer.Edit) (warnings []string) {
+// checkForks runs in the turn that writes the edits of a change set.
+func (s Set) checkForks(c *peer.Core, edits []peer.Edit) *api.Error {
+	switch {
+	case s.Guard != nil:
+		return s.Guard(c)
+	case confine.Applies(c, edits):
+		return errUnconfined
+	}
+	return nil
+}
+
+// extend writes the new ends of forks after a change set, and returns a warning if that fails. They are a change set of their own,
+// which no rollback undoes.
+func (w Writer) extend(ctx context.Context, after Set, edits []peer.Edit) (warnings []string) {
 	for _, e := range edits {
-		set := Set{Author: author, Message: "extend the fork", Edits: []peer.Edit{e}, Confined: true, Implied: []api.Key{e.Key}}
+		set := Set{Author: after.Author, Message: "extend the fork", Edits: []peer.Edit{e}, Guard: after.Guard, Exempt: []api.Key{e.Key}}
 		if _, err := w.write(context.WithoutCancel(ctx), set); err != nil {
 			warnings = append(warnings, "the fork "+e.Key.Name+" keeps its earlier end: "+rpc.Message(err))
 		}

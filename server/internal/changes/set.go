@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/peer"
 )
 
@@ -19,9 +20,9 @@ type Set struct {
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
 
-	// Confined means that the edits are as forks may have them. Implied lists the forks' Namespaces whose edits take no right.
-	Confined bool
-	Implied  []api.Key
+	// Guard is set once the edits are as forks may have them. Exempt lists the forks' Namespaces whose edits take no right.
+	Guard  confine.Guard
+	Exempt []api.Key
 
 	Snapshots Snapshots
 	// TagPrefix begins the tags of the snapshots. It is empty for those of people.

@@ -13,7 +13,6 @@ import (
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
-	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -47,7 +46,7 @@ type Writer struct {
 // is written, and the snapshots are discarded.
 func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error) {
 	// A question to the core takes as long as a write. So a set that can be repeated without cost first assumes that it is for no fork.
-	if set.Confined || set.isCheap() {
+	if set.Guard != nil || set.isCheap() {
 		out, err := w.write(ctx, set)
 		if !errors.Is(err, errUnconfined) {
 			return out, err
@@ -62,7 +61,7 @@ func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error
 	if err != nil {
 		return nil, err
 	}
-	out.Warnings = slices.Concat(confined.Notes, out.Warnings, w.extend(ctx, set.Author, confined.Extension))
+	out.Warnings = slices.Concat(confined.Notes, out.Warnings, w.extend(ctx, set, confined.Extension))
 	return out, nil
 }
 
@@ -124,7 +123,7 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 // authorize returns the author for the history. It fails unless the caller's roles permit the edits.
 func (w Writer) authorize(ctx context.Context, set Set, edits []peer.Edit) (string, error) {
 	author, fault := w.Authors.Of(ctx, set.Author)
-	edits = slices.DeleteFunc(slices.Clone(edits), func(e peer.Edit) bool { return slices.Contains(set.Implied, e.Key) })
+	edits = slices.DeleteFunc(slices.Clone(edits), func(e peer.Edit) bool { return slices.Contains(set.Exempt, e.Key) })
 	if fault = cmp.Or(fault, access.CallerOf(ctx).MayEdit(edits)); fault != nil {
 		return "", wire.Error(fault)
 	}
@@ -146,10 +145,7 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 	warnings, err := w.Warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
-			refusal = w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits)
-			if !set.Confined && confine.Applies(c.Cluster(nil), p.Edits) {
-				refusal = errUnconfined
-			}
+			refusal = cmp.Or(set.checkForks(c, p.Edits), w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits))
 			return refusal == nil && look(c)
 		}
 		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Look: permitted})

@@ -16,8 +16,12 @@ import (
 // forkPlan describes the effects of a request for a fork.
 func forkPlan(req *apiv1.ForkRequest, plan *apiv1.ForkResponse) string {
 	f, _ := fork.Read(req.GetName(), plan.GetSettings())
-	if req.GetLift() {
-		return fmt.Sprintf("%s loses its fence and its end, and keeps the secrets and the data of %s\n", f.Name, f.Source)
+	switch {
+	case req.GetLift() && !plan.GetExisted():
+		return fmt.Sprintf("%s was a fork of %s, and its name is free again\n", f.Name, f.Source)
+	case req.GetLift():
+		const format = "%s loses its fence and its end, and keeps the secrets and the data of %s; specs that name %[2]s go there again\n"
+		return fmt.Sprintf(format, f.Name, f.Source)
 	}
 
 	var b strings.Builder
@@ -77,9 +81,9 @@ func describeCopy(v *apiv1.VolumeSnapshot, fromBackup bool) string {
 	case fromBackup:
 		return fmt.Sprintf("%s: its backup of %s, restored on %s", key, time.UnixMilli(v.GetTimeMs()).Format(time.DateTime), v.GetMachine())
 	case v.GetCopied() == 0 && v.GetUsed() > 0:
-		return fmt.Sprintf("%s: %s on %s, in shared blocks, from an instant of its own", key, size, v.GetMachine())
+		return fmt.Sprintf("%s: %s on %s, in shared blocks, from a snapshot at its own instant", key, size, v.GetMachine())
 	}
-	return fmt.Sprintf("%s: %s on %s, copied from an instant of its own", key, size, v.GetMachine())
+	return fmt.Sprintf("%s: %s on %s, copied from a snapshot at its own instant", key, size, v.GetMachine())
 }
 
 func describeSites(f fork.Fork) string {

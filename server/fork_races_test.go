@@ -1,0 +1,74 @@
+package server_test
+
+import (
+	"testing"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/fork"
+)
+
+// whilePaused runs a function once, during the next snapshot.
+func (m *machine) whilePaused(do func()) {
+	m.onPause = func() {
+		m.onPause = nil
+		do()
+	}
+}
+
+func (m *machine) lift(name string) {
+	_, err := m.admin.Fork(m.t.Context(), &apiv1.ForkRequest{Name: name, Lift: true})
+	must(m.t, err)
+}
+
+func TestAForkTakesOverNoProjectThatWasMadeDuringItsCopy(t *testing.T) {
+	m := newMachine(t)
+	m.addDatabase("shop", "")
+	m.whilePaused(func() {
+		_, err := m.admin.Apply(t.Context(), m.request(object("Config shop-pr-1/own", "values: {a: b}")))
+		must(t, err)
+	})
+
+	_, err := m.admin.Fork(t.Context(), forkOfShop())
+	failsWith(t, err, "shop-pr-1 exists, and is no fork of shop")
+}
+
+func TestARefreshSparesAProjectThatWasLiftedDuringItsCopy(t *testing.T) {
+	m := newMachine(t)
+	m.addDatabase("shop", "")
+	req := forkOfShop()
+	m.admin.fork(req)
+	m.whilePaused(func() { m.lift("shop-pr-1") })
+
+	req.Refresh = true
+	_, err := m.admin.Fork(t.Context(), req)
+	failsWith(t, err, "the fork shop-pr-1 was made, changed, lifted or deleted meanwhile")
+}
+
+func TestADeployMarksNoProjectThatWasLiftedDuringItsSnapshots(t *testing.T) {
+	m := newMachine(t)
+	m.addDatabase("shop", "")
+	m.admin.fork(forkOfShop())
+	m.whilePaused(func() { m.lift("shop-pr-1") })
+
+	_, err := m.admin.Apply(t.Context(), m.requestWithSnapshots(database("shop-pr-1", "", 3)))
+	failsWith(t, err, "lifted or deleted meanwhile")
+}
+
+func TestALateDeployOfAPreviewChangesNothing(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Config shop/x", "values: {a: b}"))
+	m.admin.fork(forkOfShop())
+	deletion := m.request(object("Config shop-pr-1/x", "values: {a: b}"))
+	deletion.Edits[0].Kind, deletion.Edits[0].Fields = apiv1.EditKind_EDIT_KIND_DELETE, nil
+	m.admin.write(deletion)
+
+	late := m.request(object("Config shop-pr-1/x", "values: {a: c}"), object("Config shop/x", "values: {a: c}"))
+	_, err := m.admin.Apply(t.Context(), late)
+	failsWith(t, err, "shop-pr-1 was a fork, and is gone with its fence")
+
+	m.lift("shop-pr-1")
+	m.admin.write(late)
+	if m.fieldsOf("namespace/shop-pr-1").Has(fork.FieldSource) {
+		t.Error("the lifted name has become a fork again")
+	}
+}
