@@ -18,6 +18,8 @@ import (
 type Build struct {
 	// Image is the image's name, and Context a directory or a URL.
 	Image, Context string
+	// Namespace is that of the project that will run it. Optional.
+	Namespace string
 	// Dockerfile is the text of the Dockerfile, unless that is a file.
 	Dockerfile string
 	// Flags are for the build command of docker, podman and buildah.
@@ -93,6 +95,7 @@ func (s *service) build(image string) {
 // buildAll builds the images, and makes all containers that name one use the result.
 func (p *conversion) buildAll(ctx context.Context, build func(context.Context, Build) (string, error)) error {
 	for _, b := range p.builds {
+		b.Namespace = p.Namespace
 		built, err := build(ctx, b)
 		if err != nil {
 			return err

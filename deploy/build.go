@@ -22,6 +22,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/internal/spec/forkinfo"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
@@ -45,6 +46,9 @@ type Session struct {
 	Namespace string
 	// FailOnMissingImage ends a rollout whose image does not exist. Otherwise, it may be loaded or pushed until Timeout.
 	FailOnMissingImage bool
+
+	// movesNoTag makes a push name its image by the digest alone.
+	movesNoTag bool
 }
 
 // architecture returns that of the peer's machine.
@@ -88,6 +92,11 @@ func (s Session) build(ctx context.Context, spec compose.Build) (ref string, con
 	if err := cmp.Or(unreachable, err); err != nil {
 		return "", nil, err
 	}
+	target, err := forkinfo.Named(ctx, s.Peer, spec.Namespace)
+	if err != nil {
+		return "", nil, err
+	}
+	s.movesNoTag = target.Name != "" // its source may run the same tag, or follow it
 	return s.send(ctx, spec.Image, func(archive string) (*image, error) { return b.produce(ctx, spec, archive) })
 }
 
@@ -162,7 +171,9 @@ func (s Session) Dockerfile(ctx context.Context, dir, name string) ([]*apiv1.Edi
 	} else if len(have) > 1 && !slices.Contains(have, container) {
 		return nil, fmt.Errorf("%s has several containers; call the one that gets the image app", key)
 	}
-	ref, config, err := s.build(ctx, compose.Build{Image: "localhost/" + name + ":latest", Context: dir, Flags: []string{"--file=" + files[0]}})
+	ref, config, err := s.build(ctx, compose.Build{
+		Image: "localhost/" + name + ":latest", Context: dir, Namespace: key.Namespace, Flags: []string{"--file=" + files[0]},
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -42,10 +42,10 @@ func (s Session) push(ctx context.Context, tag reference.NamedTagged, image *ima
 		return digest, err
 	}
 	raw, err := json.Marshal(manifest)
-	if err == nil {
+	if err == nil && !s.movesNoTag {
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+tag.Tag(), bytes.NewReader(raw))
 	}
-	if api.CodeOf(err) == api.Forbidden { // the spec names the digest, so the tag is only a convenience
+	if api.CodeOf(err) == api.Forbidden || (err == nil && s.movesNoTag) { // the spec names the digest, so the tag is only a convenience
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+hash(raw).String()+"?copy", bytes.NewReader(raw))
 	}
 	return hash(raw), err

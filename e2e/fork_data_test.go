@@ -187,7 +187,7 @@ func TestAForkHasTheDataOfProduction(t *testing.T) {
 		c.killFork(t, "copies", func(string) bool { return len(c.dataOf(t, name)) > 0 }, args...)
 		c.killFork(t, "has written the fork", func(string) bool { return exists(name) }, args...)
 		p.hasAll(t, name, want) // it starts without the command
-		says(t, c.must(t, 1, append([]string{"fork"}, args...)...), name+" exists")
+		says(t, c.ask(t, 1, "", append([]string{"fork"}, args...)...).String(), name+" exists")
 		until(t, "no copy of a killed command is left", func() bool { return len(c.dataOf(t, name)) == 1 })
 		p.migrate(t, name)
 

@@ -20,6 +20,12 @@ func (m *machine) lift(name string) {
 	must(m.t, err)
 }
 
+func (m *machine) deleteConfig(name string) {
+	deletion := m.request(object("Config "+name, "values: {a: b}"))
+	deletion.Edits[0].Kind, deletion.Edits[0].Fields = apiv1.EditKind_EDIT_KIND_DELETE, nil
+	m.admin.write(deletion)
+}
+
 func TestAForkTakesOverNoProjectThatWasMadeDuringItsCopy(t *testing.T) {
 	m := newMachine(t)
 	m.addDatabase("shop", "")
@@ -58,13 +64,14 @@ func TestALateDeployOfAPreviewChangesNothing(t *testing.T) {
 	m := newMachine(t)
 	m.admin.apply(object("Config shop/x", "values: {a: b}"))
 	m.admin.fork(forkOfShop())
-	deletion := m.request(object("Config shop-pr-1/x", "values: {a: b}"))
-	deletion.Edits[0].Kind, deletion.Edits[0].Fields = apiv1.EditKind_EDIT_KIND_DELETE, nil
-	m.admin.write(deletion)
+	m.deleteConfig("shop-pr-1/x")
 
 	late := m.request(object("Config shop-pr-1/x", "values: {a: c}"), object("Config shop/x", "values: {a: c}"))
 	_, err := m.admin.Apply(t.Context(), late)
 	failsWith(t, err, "shop-pr-1 was a fork, and is gone with its fence")
+
+	_, err = m.admin.Get(t.Context(), &apiv1.GetRequest{Kind: "Namespace", Name: "shop-pr-1"})
+	failsWith(t, err, "shop-pr-1 was a fork of shop, and is gone")
 
 	m.lift("shop-pr-1")
 	m.admin.write(late)

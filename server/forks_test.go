@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -168,6 +169,8 @@ func TestAForkIsRefusedBeforeItCopies(t *testing.T) {
 	for text, req := range map[string]*apiv1.ForkRequest{
 		"bank exists, and is no fork of shop":  {Source: "shop", Name: "bank"},
 		"can't be named default":               {Source: "shop", Name: "default"},
+		"write project/shop":                   {Source: "shop", Name: "copy", Allow: []string{"db.shop:5432"}},
+		"pr exists, and has its data":          {Source: "bank", Name: "pr", Data: apiv1.ForkData_FORK_DATA_BACKUPS},
 		"pr is a fork itself":                  {Source: "pr", Name: "copy"},
 		"the project nothing has no objects":   {Source: "nothing", Name: "copy"},
 		"belongs to a site of another project": {Source: "shop", Name: "copy", Hosts: []string{"Bank.example.com"}},
@@ -218,4 +221,35 @@ func TestTheMarksOfAForkStayInIt(t *testing.T) {
 	if m.fieldsOf("namespace/shop").Has(fork.FieldSource) {
 		t.Error("an apply has made production a fork")
 	}
+}
+
+func TestAForkNamesItsSurprises(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Site shop/web", "hosts: [shop.example.com, '*.shop.example.com'], to: 'web:80'"),
+		object("Config shop/web", "values: {url: 'https://shop.example.com/'}"))
+	req := forkOfShop()
+	req.Hosts, req.Allow = []string{"www.shop.example.com"}, []string{"project/nothing"}
+
+	notes := fmt.Sprint(m.admin.fork(req).GetNotes(), m.admin.fork(forkOfShop()).GetNotes())
+	for _, want := range []string{
+		"takes the visitors of www.shop.example.com", "project/nothing leads nowhere", "still has a URL of shop.example.com", "it has no apps",
+	} {
+		if !strings.Contains(notes, want) {
+			t.Errorf("the notes %s lack %q", notes, want)
+		}
+	}
+}
+
+func TestAForkOutlivesItsSource(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Config shop/x", "values: {a: b}"))
+	m.admin.fork(forkOfShop())
+	m.deleteConfig("shop/x")
+
+	req := forkOfShop()
+	req.LifetimeMs = new(time.Hour.Milliseconds())
+	m.admin.fork(req)
+	req.Refresh = true
+	_, err := m.admin.Fork(t.Context(), req)
+	failsWith(t, err, "the project shop has no objects")
 }

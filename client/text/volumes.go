@@ -54,7 +54,7 @@ func setAside(list []*apiv1.VolumeData) string {
 		return ""
 	}
 	return fmt.Sprintf("Data that was set aside takes %s, and may have writes that its volume lacks.\n"+
-		"It stays until you delete it, as with `peer volume discard %s %s/%s`.\n",
+		"Unless it is a fork's, it stays until you delete it, as with `peer volume discard %s %s/%s`.\n",
 		size(bytes), client.KeyOf(example.GetKey()), example.GetMachine(), example.GetName())
 }
 

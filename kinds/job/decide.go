@@ -22,7 +22,7 @@ func decide(s state, now time.Time) result {
 	runs := judgeRuns(s, s.Last.runs(), clock)
 
 	// Which runs are due? (queue.go)
-	runs = queueRequested(s, runs)
+	runs = queueRequested(s, runs, clock)
 	runs, times := queueScheduled(s, runs, clock)
 	runs = queueOrphans(s, runs)
 

@@ -115,6 +115,8 @@ func TestWhatBeginsAndEndsRuns(t *testing.T) {
 		want       string
 	}{
 		{"an edit", "", edited, "rev2 running, +rev2-0"},
+		{"an inherited revision", "", func(s *state) { s.Revision, s.Inherited = 2, 2 }, "rev2 succeeded"},
+		{"and the one after it", "", func(s *state) { s.Revision, s.Inherited = 2, 1 }, "rev2 running, +rev2-0"},
 		{"a request waits", "a running", requested, "a running, run1 queued"},
 		{"and replaces a run without a pod", "a running, b queued", requested, "a running, b replaced, run1 queued"},
 		{"a person cancels", "a running", func(s *state) { s.Canceled = []string{"a"} }, "a failed, -a-0"},

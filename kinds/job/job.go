@@ -20,6 +20,9 @@ const FieldRun = "lifecycle.run"
 // FieldCancel lists the runs that people have canceled last.
 const FieldCancel = "lifecycle.cancel"
 
+// FieldInherited is the revision of a fork's job that counts as run.
+const FieldInherited = "lifecycle.inherited"
+
 // fieldFailed is the time of the last failure of a run.
 const fieldFailed = "status.loops." + loop + ".failed"
 
@@ -89,6 +92,8 @@ var own = podset.Own{
 	{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady}, Doc: "The job's target."},
 	{Path: FieldRun, Type: api.TypeInt, Doc: "A counter that `peer job run` increments."},
 	{Path: FieldCancel, Type: api.TypeStrings, Doc: "The runs that `peer job cancel` has ended last."},
+	{Path: FieldInherited, Type: api.TypeInt, Since: features.Forks,
+		Doc: "The revision whose run succeeds without a pod, since the data of a fork has its result. `peer fork` writes it."},
 	fieldRestore,
 }
 

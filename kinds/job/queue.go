@@ -32,10 +32,13 @@ func enqueue(runs []run, name string, replaces func(run) bool) []run {
 }
 
 // queueRequested adds the runs for a new revision and for `peer job run`. They replace runs that have not started a pod.
-func queueRequested(s state, runs []run) []run {
+func queueRequested(s state, runs []run, c *clock) []run {
 	hasNotStarted := func(r run) bool { return !s.hasPod(r.name, podActive, podEnded) }
 	if s.Revision > s.Last.Seen.Revision && !s.Spec.HasSchedule() && !s.Spec.Manual() {
 		runs = enqueue(runs, fmt.Sprint("rev", s.Revision), hasNotStarted)
+		if last := &runs[len(runs)-1]; s.Revision == s.Inherited && last.state == Queued {
+			last.state, last.started, last.message = Succeeded, c.now, "its data has the result of an earlier run"
+		}
 	}
 	if s.Requests > s.Last.Seen.Requests {
 		runs = enqueue(runs, Requested(s.Requests), hasNotStarted)

@@ -15,7 +15,7 @@ var forkFields = []api.Field{
 			"of these is left out, unless it is internal."},
 	{Path: fork.FieldPublic, Type: api.TypeBool, Since: features.Forks,
 		Doc: "Whether its sites admit visitors without the password of the user " + fork.LoginUser + " in the secret " +
-			fork.LoginSecret + ". That password replaces the site's own auth.basic."},
+			fork.LoginSecret + ". That password replaces the site's own auth.basic; a route keeps its own."},
 	{Path: fork.FieldAllow, Type: api.TypeStrings, Since: features.Forks,
 		Doc: "The destinations that its pods may reach: hosts, also as *.example.com or *, addresses, ranges, and project/NAME, each " +
 			"with an optional :PORT. Only the hosts resolve outside the cluster. A host opens the addresses that a pod has looked up " +

@@ -20,11 +20,14 @@ import (
 
 // chooseData drafts the copies of the source's volumes. An existing fork gets them only in a refresh, and for the volumes that it has.
 func (d *draft) chooseData(c *peer.Core, req *apiv1.ForkRequest) *api.Error {
-	if (d.existed && !req.GetRefresh()) || req.GetData() == apiv1.ForkData_FORK_DATA_EMPTY {
+	keepsData, fromBackup := d.existed && !req.GetRefresh(), req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS
+	if keepsData && fromBackup { // a drill must not pass without a restore
+		return api.Errorf(api.AlreadyExists, "%s exists, and has its data; nothing was changed. Add --refresh to replace that", d.settings.Name)
+	}
+	if keepsData || req.GetData() == apiv1.ForkData_FORK_DATA_EMPTY {
 		return nil
 	}
 
-	fromBackup := req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS
 	for _, v := range volumesIn(c, d.settings.Source) {
 		take := rollback.Take{Volume: v.Key, Machine: v.Home()}
 		switch {
@@ -100,7 +103,9 @@ func (f Forker) withData(ctx context.Context, d draft, req *apiv1.ForkRequest, d
 
 	var edits []peer.Edit
 	err := f.Read(ctx, func(c *peer.Core) *api.Error {
-		restore, fault := rollback.WithData(c, pointOf(volumesIn(c, d.settings.Name), data), rand.Text(), c.Cluster(nil).Now())
+		point := pointOf(volumesIn(c, d.settings.Name), data)
+		point.Halts = slices.DeleteFunc(keysOf(c, d.settings.Name), func(key api.Key) bool { return !rollback.IsWorkload(key) })
+		restore, fault := rollback.WithData(c, point, rand.Text(), c.Cluster(nil).Now())
 		edits = merged(restore.Edits, d.edits)
 		return fault
 	})

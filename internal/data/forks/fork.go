@@ -72,15 +72,23 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 		return nil, err
 	}
 
-	// 2. Check the change set, with the fork's quota, and the room on the disks.
-	set, copier := d.set(req), f.copier(req)
+	// 2. Check the room on the disks, and the change set, with the fork's quota.
+	copier := f.copier(req)
+	copies := copier.Estimate(ctx, rollback.Plan{Takes: d.takes})
+	err = f.Read(ctx, func(c *peer.Core) *api.Error {
+		d.chooseJobs(c, req, copies)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	set := d.set(req)
 	plan, err := f.Plan(ctx, set)
 	if err != nil {
 		return nil, err
 	}
-	out := d.describe(plan)
-	out.Volumes = copier.Estimate(ctx, rollback.Plan{Takes: d.takes})
-	if err := copier.Failed(out.GetVolumes()); err != nil || req.GetPlanOnly() {
+	out := d.describe(plan, copies)
+	if err := copier.Failed(copies); err != nil || req.GetPlanOnly() {
 		return out, err
 	}
 
@@ -88,7 +96,7 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 	if err := f.Trail.Before(ctx, audit.Of("fork", fork.Key(req.GetSource()), detailOf(req))); err != nil {
 		return nil, wire.Error(err)
 	}
-	copies, marks, err := copier.Take(ctx, rollback.Plan{Takes: d.takes}, "fork-")
+	taken, marks, err := copier.Take(ctx, rollback.Plan{Takes: d.takes}, "fork-")
 	if err != nil {
 		return nil, err
 	}
@@ -99,10 +107,12 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 		out.Applied, err = f.Write(ctx, set)
 	}
 	if err != nil {
-		copier.Discard(ctx, copies)
+		copier.Discard(ctx, taken)
 		return nil, err
 	}
-	out.Password = f.password(ctx, d.settings)
+	if slices.ContainsFunc(d.edits, func(e peer.Edit) bool { return e.Key == secret.Key(req.GetName(), fork.LoginSecret) }) {
+		out.Password = f.password(ctx, d.settings)
+	}
 	return out, nil
 }
 
@@ -136,6 +146,7 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 		} else {
 			d.create(c, source)
 		}
+		d.remark(c, req)
 		return d.chooseData(c, req)
 	})
 	return d, err
@@ -198,8 +209,8 @@ func (d draft) set(req *apiv1.ForkRequest) Change {
 	}
 }
 
-func (d draft) describe(plan *apiv1.PlanResponse) *apiv1.ForkResponse {
-	out := &apiv1.ForkResponse{Existed: d.existed, Notes: d.notes, Settings: d.settings.Fields()}
+func (d draft) describe(plan *apiv1.PlanResponse, copies []*apiv1.VolumeSnapshot) *apiv1.ForkResponse {
+	out := &apiv1.ForkResponse{Existed: d.existed, Notes: d.notes, Settings: d.settings.Fields(), Volumes: copies}
 	for _, o := range plan.GetObjects() {
 		if key := o.GetKey(); o.GetResult() == "created" && key.GetNamespace() != "" {
 			out.Objects = append(out.Objects, key)

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/peer"
 )
 
@@ -27,7 +28,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 
 		if live, exists := fork.Of(c.Cluster(nil), req.GetName()); exists {
 			settings, set.Edits, set.DecidesEnd = live, lifted(c, live), live.Lifetime > 0
-		} else if gone, was := fork.Gone(c.Incarnations, req.GetName()); was {
+		} else if gone, was := fork.Gone(c.Incarnations, fork.Key(req.GetName())); was {
 			settings, set.Edits = gone, []peer.Edit{{Kind: peer.EditApply, Key: fork.Key(gone.Name), MustNotExist: true}}
 		} else {
 			return api.Errorf(api.NotFound, "%s is no fork; `peer apps` shows the forks", req.GetName())
@@ -55,8 +56,10 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 func lifted(c *peer.Core, settings fork.Fork) (edits []peer.Edit) {
 	keys := []api.Key{fork.Key(settings.Name)} // first, since a pod without its mark can't stay in a fork
 	for _, key := range append(keys, keysOf(c, settings.Name)...) {
-		before := confine.Written(c, key)
+		before := confine.Written(c, key).Clone()
+		delete(before, job.FieldInherited)
 		if e := confine.Patch(peer.Edit{Key: key}, before, withoutSleep(confine.Unmark(before), settings)); len(e.Unset) > 0 {
+			keepResult(c, e)
 			edits = append(edits, e)
 		}
 	}

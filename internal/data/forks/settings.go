@@ -27,7 +27,7 @@ func settingsFor(c *peer.Core, req *apiv1.ForkRequest) (f fork.Fork, exists bool
 	f, exists = fork.Of(cluster, name)
 	above, isCopy := fork.Of(cluster, source)
 	switch {
-	case len(confine.Objects(c, source)) == 0:
+	case len(confine.Objects(c, source)) == 0 && (!exists || req.GetRefresh()):
 		return f, exists, api.Errorf(api.NotFound, "the project %s has no objects; `peer get namespaces` lists the projects", source)
 	case isCopy: // its admins could otherwise let out the secrets of its source
 		return f, exists, api.Errorf(api.Invalid, "%s is a fork itself; nothing was changed. Fork its source %s instead", source, above.Source)
@@ -48,7 +48,7 @@ func settingsFor(c *peer.Core, req *apiv1.ForkRequest) (f fork.Fork, exists bool
 	}
 	f.Ends = cluster.Now().Add(f.Lifetime).Round(time.Second)
 
-	if f.Exits, fault = exitsWith(f.Exits, req.GetAllow()); fault == nil && len(req.GetHosts()) > 0 {
+	if f.Exits, fault = exitsWith(c, f.Exits, req.GetAllow()); fault == nil && len(req.GetHosts()) > 0 {
 		f.Hosts, fault = hostsFor(cluster, f, req.GetHosts())
 	}
 	return f, exists, fault
@@ -64,7 +64,7 @@ func noFork(req *apiv1.ForkRequest) *api.Error {
 	return api.Errorf(api.AlreadyExists, format, req.GetName(), req.GetSource())
 }
 
-func exitsWith(exits []fork.Exit, added []string) ([]fork.Exit, *api.Error) {
+func exitsWith(c *peer.Core, exits []fork.Exit, added []string) ([]fork.Exit, *api.Error) {
 	for _, text := range added {
 		if text == none {
 			exits = nil
@@ -75,11 +75,24 @@ func exitsWith(exits []fork.Exit, added []string) ([]fork.Exit, *api.Error) {
 		if err != nil {
 			return nil, api.Errorf(api.Invalid, "--allow: %w", err)
 		}
+		if project := projectOf(c, exit.Host); project != "" {
+			return nil, api.Errorf(api.Invalid, "--allow: %s is a name in the cluster; write project/%s, with the port if you like", text, project)
+		}
 		if !slices.Contains(exits, exit) {
 			exits = append(exits, exit)
 		}
 	}
 	return exits, nil
+}
+
+// projectOf returns the project of a host such as db.shop or db.shop.svc, or "" if it names no object of the cluster.
+func projectOf(c *peer.Core, host string) string {
+	labels := append(strings.Split(host, "."), "", "")
+	isNamed := func(key api.Key) bool { return key.Name == labels[0] && key.Namespace == labels[1] }
+	if slices.Contains([]string{"", "svc", "pod"}, labels[2]) && slices.ContainsFunc(c.Existing(), isNamed) {
+		return labels[1]
+	}
+	return ""
 }
 
 // hostsFor returns [fork.Fork.Hosts] for the values of --host. A host by itself is for the source's only site.

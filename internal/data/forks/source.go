@@ -27,7 +27,6 @@ type project struct {
 	// limits is the spec of its Namespace.
 	limits api.Fields
 	specs  map[api.Key]api.Fields
-	notes  []string
 }
 
 func (p project) keys() []api.Key { return slices.SortedFunc(maps.Keys(p.specs), api.Key.Compare) }
@@ -55,9 +54,6 @@ func readProject(c *peer.Core, req *apiv1.ForkRequest) project {
 			}
 		}
 	}
-	if req.GetData() != apiv1.ForkData_FORK_DATA_EMPTY {
-		p.holdJobs(c.Catalog())
-	}
 	return p
 }
 
@@ -77,25 +73,6 @@ func pinImages(c *peer.Core, o *lifecycle.Object, spec api.Fields) {
 	for _, container := range spec.Keys("spec.containers") {
 		for _, p := range pods {
 			pod.PinImage(spec, container, p)
-		}
-	}
-}
-
-// holdJobs makes the jobs manual that would run once, and that nothing depends on. The data has their results already.
-func (p *project) holdJobs(kinds *api.Catalog) {
-	awaited := map[api.Key]bool{}
-	for _, spec := range p.specs {
-		for _, name := range pod.Required(spec) {
-			key, _ := kinds.ParseKey(name) // the core has accepted it
-			awaited[key] = true
-		}
-	}
-
-	for _, key := range p.keys() {
-		spec := p.specs[key]
-		if kinds.Table(key.Kind).RunsToEnd && !awaited[key] && !spec.Has("spec.schedule") && !spec.Bool("spec.manual") {
-			spec["spec.manual"] = api.Bool(true)
-			p.notes = append(p.notes, fmt.Sprintf("the job %s runs only with `peer job run`, or after a deploy", key.Name))
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (d *draft) create(c *peer.Core, source project) {
 			d.edits = append(d.edits, e)
 		}
 	}
-	d.edits, d.notes = confiner.WithNeeded(d.edits), append(confiner.Notes, source.notes...)
+	d.edits, d.notes = confiner.WithNeeded(d.edits), confiner.Notes
 }
 
 // own returns the key that an object of the source has in the fork.

@@ -72,6 +72,7 @@ func (p Point) volumes(c *peer.Core) (list []volume.State, fault *api.Error) {
 // change set, and all that use the volumes: a database that was upgraded later may not read its older files.
 func (p Point) specs(c *peer.Core) (r Restore, revised []api.Key, fault *api.Error) {
 	var others []api.Key
+	r.Halted = slices.Clone(p.Halts)
 	for _, s := range p.Snapshots {
 		all, certain := users(c, s.Volume) // a member's word may halt a workload, but not change its spec
 		r.Halted, others = append(r.Halted, all...), append(others, certain...)

@@ -15,7 +15,9 @@ import (
 type Point struct {
 	Set       string
 	Snapshots []Snapshot // sorted by volume
-	stamp     uint64
+	// Halts lists further workloads whose pods stop during a return to it.
+	Halts []api.Key
+	stamp uint64
 	// cancelled means that it is a restore that was ended before all its volumes had switched.
 	cancelled bool
 }

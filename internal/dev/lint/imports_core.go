@@ -35,7 +35,9 @@ func userRules() []Rule {
 		{
 			Of:        "deploy",
 			Libraries: slices.Concat(registry, []string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}),
-			Own:       []string{"api", "api/v1", "client", "client/text", "compose", "internal/data/preflight", "kinds/..."},
+			Own: []string{
+				"api", "api/v1", "client", "client/text", "compose", "internal/data/preflight", "internal/spec/forkinfo", "kinds/...",
+			},
 		},
 	}
 }
@@ -65,6 +67,7 @@ func decisionRules() []Rule {
 		{Of: "internal/spec/stepview", Own: []string{"api", "internal/spec/lookup", "lifecycle"}},
 		{Of: "internal/spec/grace", Own: []string{"api", "lifecycle"}},
 		{Of: "internal/spec/fork", Own: []string{"api", "crdt", "internal/base/lazy", "internal/spec/routing", "lifecycle", "sched"}},
+		{Of: "internal/spec/forkinfo", Own: []string{"api", "api/v1", "client", "internal/spec/fork"}},
 		{Of: "internal/spec/stoporder", Own: []string{"kinds/pod", "lifecycle"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 		{Of: "internal/machine/stephost", Own: []string{"api", "host", "lifecycle"}},

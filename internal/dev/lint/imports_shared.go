@@ -9,7 +9,7 @@ func diagnoseRules() []Rule {
 		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/base/retry", "internal/diagnose/finding"}},
 		{Of: "internal/diagnose/alerting/notify", Own: []string{"internal/diagnose/finding", "kinds/alert"}},
 		{Of: "internal/diagnose/explain", Own: []string{
-			"api", "crdt", "internal/diagnose/finding", "kinds", "lifecycle", "peer", "peer/engine",
+			"api", "crdt", "internal/diagnose/finding", "internal/spec/fork", "kinds", "lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/diagnose/facts/files", Libraries: system, Own: []string{"internal/diagnose/finding", "internal/diagnose/rules/..."}},
 		{Of: "internal/diagnose/facts/quote", Own: []string{"internal/diagnose/finding", "internal/diagnose/rules/container"}},

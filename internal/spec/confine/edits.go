@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
@@ -158,7 +159,7 @@ func checkNotGone(c *peer.Core, e peer.Edit) *api.Error {
 	if e.Kind != peer.EditApply {
 		return nil
 	}
-	f, isGone := fork.Gone(c.Incarnations, namespace.Of(e.Key))
+	f, isGone := fork.Gone(c.Incarnations, e.Key)
 	if !isGone {
 		return nil
 	}
@@ -178,10 +179,12 @@ func Unmark(f api.Fields) api.Fields {
 	return f
 }
 
+var marks = []string{fork.WorkloadMark, fork.NamespaceMark, volume.FieldDisposable, job.FieldInherited}
+
 func marksOf(f api.Fields) (paths []string) {
 	for path := range f {
 		_, isOfPod := declaredVolume(path)
-		if isOfPod || path == volume.FieldDisposable || path == fork.WorkloadMark || path == fork.NamespaceMark || api.Below(path, fork.Group) {
+		if isOfPod || slices.Contains(marks, path) || api.Below(path, fork.Group) {
 			paths = append(paths, path)
 		}
 	}

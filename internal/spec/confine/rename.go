@@ -1,6 +1,7 @@
 package confine
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ type renamer struct {
 	// patterns match values in JSON. Each has a group before the source's name, and one after it.
 	patterns []*regexp.Regexp
 	to       string
+	// hosts are those of the source that the fork replaces.
+	hosts []string
 }
 
 var texts = []string{
@@ -36,7 +39,7 @@ func newRenamer(c *peer.Core, f fork.Fork) renamer {
 	}
 
 	source, service := regexp.QuoteMeta(f.Source), `(?:`+strings.Join(services, "|")+`)\.`
-	return renamer{to: "${1}" + f.Name + "${2}", patterns: []*regexp.Regexp{
+	return renamer{to: "${1}" + f.Name + "${2}", hosts: slices.Sorted(maps.Keys(f.Hosts)), patterns: []*regexp.Regexp{
 		regexp.MustCompile(`(\w\.)` + source + `(\.(?:svc|pod)\b)`),
 		regexp.MustCompile(`((?://|@)` + service + `)` + source + `([^\w.-])`),
 		regexp.MustCompile(`("` + service + `)` + source + `((?::\d+)?")`),
@@ -56,6 +59,11 @@ func (r renamer) rename(s *spec) {
 		}
 		if s.fields[path] != before {
 			changed = append(changed, path)
+		}
+		for _, host := range r.hosts {
+			if strings.Contains(before, "//"+host) {
+				s.note("%s still has a URL of %s, which may lead the fork's visitors to its source", path, host)
+			}
 		}
 	}
 	if len(changed) > 0 {

@@ -29,7 +29,7 @@ var hostPattern = lazy.Regexp(`^(\*|(\*|[a-z0-9_-]+)(\.[a-z0-9_-]+)*\.[a-z][a-z0
 // ParseExit reads a host, an address, a range or project/NAME, with an optional port.
 func ParseExit(text string) (Exit, error) {
 	exit, place := Exit{Text: text}, text
-	if host, port, err := net.SplitHostPort(text); err == nil {
+	if host, port, err := net.SplitHostPort(text); err == nil && !strings.Contains(text, "://") {
 		number, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || number == 0 {
 			return Exit{}, fmt.Errorf("%q has no port from 1 to 65535 after its colon; write it as in api.example.com:443", text)

@@ -152,13 +152,15 @@ func (f Fork) Describe(now time.Time) []string {
 	end := "it is deleted with its data in "
 	switch left := f.Ends.Sub(now); {
 	case f.Ends.IsZero():
-		end = "it has no end"
+		end = "it never expires"
 	case left <= 0:
 		end = "its time is over"
-	case left < time.Hour:
+	case left < 2*time.Minute:
 		end += api.FormatDuration(left.Round(time.Second))
-	default:
+	case left < 2*time.Hour:
 		end += api.FormatDuration(left.Round(time.Minute))
+	default:
+		end += api.FormatDuration(left.Round(time.Hour))
 	}
 	return []string{"it is a fork of " + f.Source, f.DescribeFence(), end}
 }

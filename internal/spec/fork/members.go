@@ -15,10 +15,7 @@ type History func(api.Key) []*crdt.Object
 func Membership(history History) func(api.Key) bool {
 	ends := map[string]uint64{}
 	return func(key api.Key) bool {
-		name := key.Namespace
-		if key == Key(key.Name) {
-			name = key.Name
-		}
+		name := projectOf(key)
 		if name == "" {
 			return false
 		}
@@ -63,8 +60,17 @@ func lastEnd(namespaces []*crdt.Object) (end uint64) {
 	return end
 }
 
-// Gone returns the deleted fork that had a name last, if no Namespace has had it since.
-func Gone(history History, name string) (Fork, bool) {
+// projectOf returns the name of the project that an object is in, or whose Namespace it is.
+func projectOf(key api.Key) string {
+	if key == Key(key.Name) {
+		return key.Name
+	}
+	return key.Namespace
+}
+
+// Gone returns the deleted fork that a key would belong to, if no Namespace has had its name since.
+func Gone(history History, key api.Key) (Fork, bool) {
+	name := projectOf(key)
 	all := history(Key(name))
 	if len(all) == 0 || slices.ContainsFunc(all, (*crdt.Object).HoldsName) {
 		return Fork{}, false

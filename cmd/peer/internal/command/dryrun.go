@@ -40,6 +40,9 @@ func (c *Parts) AddDryRunFlag(cmd *cobra.Command) {
 	cmd.Flags().VarPF(&c.dryRun, "dry-run", "", "only show what would change").NoOptDefVal = "true"
 }
 
+// DryRunNote ends the output of a dry run.
+const DryRunNote = "This was a dry run; nothing was changed."
+
 // DryRun reports whether the command must not change anything.
 func (c *Parts) DryRun() bool { return bool(c.dryRun) }
 
@@ -53,7 +56,7 @@ func (c *Parts) Plan(ctx context.Context, req *apiv1.ApplyRequest, output string
 	c.Term.Warn(plan.GetWarnings())
 	err = c.Term.Show(plan, output, c.Term.Style().Plan(plan))
 	if c.dryRun {
-		c.Term.Say("This was a dry run; nothing was changed.")
+		c.Term.Say(DryRunNote)
 	}
 	return plan, err
 }

@@ -49,5 +49,5 @@ var fencedLookup = rules.Rule[Lookups]{
 
 func allowExit(fork, exit string) finding.Remedy {
 	return finding.Advise("The pod has the passwords of the fork's source. If it should connect all the same, "+
-		"repeat the `peer fork` of %s with --allow %s.", fork, exit)
+		"run `peer fork SOURCE %s --allow %s`.", fork, exit)
 }

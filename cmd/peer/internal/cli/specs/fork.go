@@ -27,8 +27,10 @@ const forkHelp = "Make a new project with the specs, images, configs, secrets an
 	"A fork is fenced: its pods reach only each other, and what --allow names. Its schedules, backups, updates, alerts and\n" +
 	"published ports are off, and its sites have only the hosts of --host, with a password. That holds for all later deploys.\n" +
 	"`peer explain namespace.lifecycle.fork` lists the details.\n\n" +
+	"A job that runs once, such as a migration, runs only if the fork's data lacks its result. Images keep the source's digests\n" +
+	"until the first deploy, which is therefore a change for each pod and job that names a tag. A build moves no tag.\n\n" +
 	"For a fork that exists, the command changes the given settings and extends its time. Its specs and secrets stay, and so\n" +
-	"does its data, unless --refresh is given. A change of --host or --public copies the source's sites again.\n" +
+	"does its data, unless --refresh is given. A change of --host or --public replaces its sites with copies of the source's.\n" +
 	"`peer delete project/NAME --with-data` deletes a fork. Its data is erased ten minutes later.\n\n" +
 	"It takes the role operator in both projects. --allow, --public and --lift take admin in the source."
 
@@ -64,13 +66,13 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 	flags.BoolVar(&f.public, "public", false, "let visitors in without a password")
 	flags.StringSliceVar(&req.Allow, "allow", nil, "also let its pods reach a host, an address, a range or project/NAME, "+
 		"with an optional :PORT; none closes the fence again")
-	flags.Var(command.Duration{To: &f.lifetime}, "for", "delete it with its data this long after its last deploy; 0s keeps it")
+	flags.Var(command.Duration{To: &f.lifetime}, "for", "delete it with its data this long after its last deploy; 0s means never")
 	flags.Var(command.Duration{To: &f.sleep}, "sleep", "stop its apps with ports after this long without a connection; 0s keeps them awake")
 	flags.BoolVar(&f.fromBackup, "from-backup", false, "restore the volumes' backups instead; volumes without any are empty")
 	flags.StringVar(&f.at, "at", "", "with --from-backup: the last backups up to this time, as in \"2026-03-01 04:00\"")
 	flags.BoolVar(&f.empty, "empty", false, "copy no data")
 	flags.BoolVar(&req.Refresh, "refresh", false, "replace the data of a fork that exists")
-	flags.BoolVar(&req.Lift, "lift", false, "remove the fence and the end of a fork, which makes it an ordinary project")
+	flags.BoolVar(&req.Lift, "lift", false, "make a fork an ordinary project, which has no fence and never expires")
 	flags.BoolVar(&f.noWait, "no-wait", false, "return once the data is copied")
 	flags.Var(command.Duration{To: &f.timeout}, "timeout", "how long to wait for its workloads, after the copy")
 	c.AddDryRunFlag(cmd)
@@ -126,6 +128,7 @@ func runFork(ctx context.Context, c *command.Parts, req *apiv1.ForkRequest, f fo
 	}
 	c.Term.Print(forkPlan(req, plan))
 	if c.DryRun() {
+		c.Term.Say(command.DryRunNote)
 		return nil
 	}
 
@@ -139,7 +142,8 @@ func runFork(ctx context.Context, c *command.Parts, req *apiv1.ForkRequest, f fo
 	}
 	c.Term.Warn(done.GetApplied().GetWarnings())
 	if req.GetLift() {
-		c.Term.Say("%s is an ordinary project. Its next deploy gives it the hosts, ports, schedules and backups of its files.", req.GetName())
+		c.Term.Say("%s is an ordinary project. Give it files with hosts and ports of its own, and deploy them with --prune; until then, "+
+			"it has no schedules or backups, and its sites keep their password.", req.GetName())
 		return nil
 	}
 
@@ -209,7 +213,7 @@ func awaitFork(ctx context.Context, c *command.Parts, req *apiv1.ForkRequest, ti
 		err = follow(&apiv1.ApplyResponse{})
 	}
 	if err != nil {
-		c.Term.Say("the fork stays; `peer why` shows if its fence is in the way, and `peer delete project/%s --with-data` deletes it",
+		c.Term.Say("the fork stays; see `peer why %s`, or delete it with `peer delete project/%[1]s --with-data`",
 			req.GetName())
 		return err
 	}

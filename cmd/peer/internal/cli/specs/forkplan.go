@@ -20,7 +20,8 @@ func forkPlan(req *apiv1.ForkRequest, plan *apiv1.ForkResponse) string {
 	case req.GetLift() && !plan.GetExisted():
 		return fmt.Sprintf("%s was a fork of %s, and its name is free again\n", f.Name, f.Source)
 	case req.GetLift():
-		const format = "%s loses its fence and its end, and keeps the secrets and the data of %s; specs that name %[2]s go there again\n"
+		const format = "%s loses its fence, and no longer expires; its pods restart, with the secrets of %s, and specs that name %[2]s " +
+			"go there again\n"
 		return fmt.Sprintf(format, f.Name, f.Source)
 	}
 

@@ -9,20 +9,6 @@ import (
 	"starling.dev/starling/internal/spec/fork"
 )
 
-// forkNamed returns the fork of a name. The result has no name if the namespace is no fork, or if the caller may not read it.
-func forkNamed(ctx context.Context, conn *command.Connection, name string) (fork.Fork, error) {
-	if name == "" {
-		return fork.Fork{}, nil
-	}
-
-	o, err := conn.GetOne(ctx, client.KeyTo(fork.Key(name)))
-	if client.Is(err, api.NotFound) || client.Is(err, api.Forbidden) || client.Is(err, api.Invalid) { // an older cluster lacks the kind
-		return fork.Fork{}, nil
-	}
-	f, _ := fork.Read(name, o.GetFields())
-	return f, err
-}
-
 // placeInFork returns the key of a spec from the files of a fork's source. It returns false if the object is outside of both
 // projects, or is the source's Namespace. The peer moves the references to the source's objects.
 func placeInFork(keys *command.Resolver, kinds *api.Catalog, f fork.Fork, spec api.Spec) (api.Key, bool) {

@@ -10,6 +10,8 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/internal/spec/forkinfo"
 	"starling.dev/starling/kinds/alert"
 )
 
@@ -28,9 +30,11 @@ func (p placement) placeAll(ctx context.Context, kinds *api.Catalog, specs []spe
 	if len(specs) == 0 {
 		return nil, nil
 	}
-	target, err := forkNamed(ctx, p.conn, cmp.Or(p.project, p.keys.GivenNamespace()))
-	if err != nil {
-		return nil, err
+	var target fork.Fork
+	if name := cmp.Or(p.project, p.keys.GivenNamespace()); name != "" { // only then is a peer needed
+		if target, err = forkinfo.Named(ctx, p.conn.Peer(), name); err != nil {
+			return nil, err
+		}
 	}
 
 	for _, s := range specs {

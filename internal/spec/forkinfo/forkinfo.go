@@ -1,0 +1,28 @@
+// Package forkinfo asks a peer whether a namespace is a fork.
+package forkinfo
+
+import (
+	"context"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/internal/spec/fork"
+)
+
+// Named returns the fork of a name. The result has no name if the namespace is no fork, or if the caller may not read it.
+func Named(ctx context.Context, peer *client.Client, name string) (fork.Fork, error) {
+	if name == "" {
+		return fork.Fork{}, nil
+	}
+
+	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: fork.Key(name).Kind, Name: name})
+	if client.Is(err, api.NotFound) || client.Is(err, api.Forbidden) || client.Is(err, api.Invalid) { // an older cluster lacks the kind
+		return fork.Fork{}, nil
+	}
+	if err != nil || len(got.GetObjects()) == 0 {
+		return fork.Fork{}, err
+	}
+	f, _ := fork.Read(name, got.GetObjects()[0].GetFields())
+	return f, nil
+}
