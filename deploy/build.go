@@ -92,11 +92,9 @@ func (s Session) build(ctx context.Context, spec compose.Build) (ref string, con
 	if err := cmp.Or(unreachable, err); err != nil {
 		return "", nil, err
 	}
-	target, err := forkinfo.Named(ctx, s.Peer, spec.Namespace)
-	if err != nil {
+	if s.movesNoTag, err = forkinfo.IsOrWas(ctx, s.Peer, spec.Namespace); err != nil { // its source may run the same tag, or follow it
 		return "", nil, err
 	}
-	s.movesNoTag = target.Name != "" // its source may run the same tag, or follow it
 	return s.send(ctx, spec.Image, func(archive string) (*image, error) { return b.produce(ctx, spec, archive) })
 }
 

@@ -30,7 +30,7 @@ services:
 volumes: {data: {}}
 `
 
-// A migration runs in a fork exactly when the data lacks its result. A build for a fork leaves production's tag alone.
+// A migration runs in a fork exactly when the data lacks its result. A build for a fork, or a deleted one, moves no tag.
 func TestAForkRehearsesAMigration(t *testing.T) {
 	c := need(t)
 	c.must(t, 1, "image", "load", "-f", shopImages(t))
@@ -58,6 +58,8 @@ func TestAForkRehearsesAMigration(t *testing.T) {
 
 	deploy("pr", "second")
 	hasTables("pr", "first second")
+	c.must(t, 3, "delete", "project/blank", "--with-data")
+	refuses(t, c.ask(t, 3, "", "deploy", dir, "--builder", "buildah", "--project", "blank"), "blank was a fork, and is gone")
 	c.apply(t, 1, "alice", `{kind: Pod, namespace: shop, name: tagged, spec: {containers: {app: {image: acme/web}}}}`)
 	c.awaitReady(t, 1, "pod/shop/tagged")
 	c.greets(t, 1, "shop/tagged", 1, "first")

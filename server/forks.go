@@ -44,7 +44,8 @@ func (s *Server) setOfFork(c forks.Change) changes.Set {
 		voters := updater.Voters{Read: s.read, StatusOn: s.statusOn}
 		set.Precondition = func(ctx context.Context) error {
 			if err := voters.Confirm(ctx, namespace); err != nil {
-				return wire.Error(api.Errorf(api.NoMajority, "the end of a fork is up to the voters, but %w; nothing was changed", err))
+				const format = "the end of a fork is up to the voters, but %w; nothing was changed. Try again when they are reachable"
+				return wire.Error(api.Errorf(api.NoMajority, format, err))
 			}
 			return nil
 		}

@@ -249,7 +249,9 @@ func TestAForkOutlivesItsSource(t *testing.T) {
 	req := forkOfShop()
 	req.LifetimeMs = new(time.Hour.Milliseconds())
 	m.admin.fork(req)
-	req.Refresh = true
-	_, err := m.admin.Fork(t.Context(), req)
-	failsWith(t, err, "the project shop has no objects")
+	for _, needsSource := range []*apiv1.ForkRequest{{Refresh: true}, {Hosts: []string{"pr.example.com"}}, {Public: new(true)}} {
+		needsSource.Source, needsSource.Name = req.GetSource(), req.GetName()
+		_, err := m.admin.Fork(t.Context(), needsSource)
+		failsWith(t, err, "the project shop has no objects")
+	}
 }

@@ -33,6 +33,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 		} else {
 			return api.Errorf(api.NotFound, "%s is no fork; `peer apps` shows the forks", req.GetName())
 		}
+		out.Notes = keepResults(c, set.Edits)
 		set.Guard, out.Existed = confine.Unchanged(c, set.Edits), fork.Is(c.Cluster(nil), req.GetName())
 		return caller.May(opening(settings.Source, "lifting a fence takes"))
 	})
@@ -58,8 +59,8 @@ func lifted(c *peer.Core, settings fork.Fork) (edits []peer.Edit) {
 	for _, key := range append(keys, keysOf(c, settings.Name)...) {
 		before := confine.Written(c, key).Clone()
 		delete(before, job.FieldInherited)
-		if e := confine.Patch(peer.Edit{Key: key}, before, withoutSleep(confine.Unmark(before), settings)); len(e.Unset) > 0 {
-			keepResult(c, e)
+		e := confine.Patch(peer.Edit{Key: key}, before, withoutSleep(confine.Unmark(before), settings))
+		if len(e.Unset) > 0 {
 			edits = append(edits, e)
 		}
 	}

@@ -26,8 +26,9 @@ func settingsFor(c *peer.Core, req *apiv1.ForkRequest) (f fork.Fork, exists bool
 	cluster, name, source := c.Cluster(nil), req.GetName(), req.GetSource()
 	f, exists = fork.Of(cluster, name)
 	above, isCopy := fork.Of(cluster, source)
+	copiesSites := (req.GetPublic() && !f.Public) || slices.ContainsFunc(req.GetHosts(), func(host string) bool { return host != none })
 	switch {
-	case len(confine.Objects(c, source)) == 0 && (!exists || req.GetRefresh()):
+	case len(confine.Objects(c, source)) == 0 && (!exists || req.GetRefresh() || copiesSites):
 		return f, exists, api.Errorf(api.NotFound, "the project %s has no objects; `peer get namespaces` lists the projects", source)
 	case isCopy: // its admins could otherwise let out the secrets of its source
 		return f, exists, api.Errorf(api.Invalid, "%s is a fork itself; nothing was changed. Fork its source %s instead", source, above.Source)

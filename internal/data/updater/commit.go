@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
@@ -66,8 +67,8 @@ func agree(own string, revisions []string) bool {
 	return len(answers) > len(revisions)/2 && !slices.ContainsFunc(answers, func(r string) bool { return r != own })
 }
 
-// revisionOn returns an object's revision on a machine, or "" if that does not answer. It adds the lifecycle fields of the
-// object's summary, such as the end of a fork, since they have no revisions.
+// revisionOn returns an object's revision on a machine, or "" if that does not answer. It adds the settings of a fork,
+// since they have no revisions.
 func (v Voters) revisionOn(ctx context.Context, machine string, key api.Key) string {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -77,5 +78,5 @@ func (v Voters) revisionOn(ctx context.Context, machine string, key api.Key) str
 		return ""
 	}
 	o := got.GetObjects()[0].GetObject()
-	return fmt.Sprint(o.GetRev(), api.Fields(o.GetFields()).Sub("lifecycle"))
+	return fmt.Sprint(o.GetRev(), api.Fields(o.GetFields()).Sub(fork.Group))
 }

@@ -144,9 +144,9 @@ func dataRules() []Rule {
 			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "internal/data/updater", Own: []string{
-			"api", "api/v1", "crdt", "internal/data/rollback", "internal/machine/sources", "internal/diagnose/finding", "internal/spec/admit",
-			"internal/spec/update", "internal/spec/wire", "kinds/deployment", "kinds/pod", "kinds/schedule", "lifecycle", "peer", "volumes/record",
-			"internal/auth/access", "internal/data/project", "kinds/selector",
+			"api", "api/v1", "crdt", "internal/auth/access", "internal/data/project", "internal/data/rollback", "internal/diagnose/finding",
+			"internal/machine/sources", "internal/spec/admit", "internal/spec/fork", "internal/spec/update", "internal/spec/wire",
+			"kinds/deployment", "kinds/pod", "kinds/schedule", "kinds/selector", "lifecycle", "peer", "volumes/record",
 		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
 		{Of: "internal/data/snapshots", Own: []string{

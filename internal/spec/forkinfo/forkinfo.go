@@ -26,3 +26,14 @@ func Named(ctx context.Context, peer *client.Client, name string) (fork.Fork, er
 	f, _ := fork.Read(name, got.GetObjects()[0].GetFields())
 	return f, nil
 }
+
+// IsOrWas reports whether a namespace is a fork, or has the name of a deleted one. Only the latter refuses the plan of any spec.
+func IsOrWas(ctx context.Context, peer *client.Client, name string) (bool, error) {
+	if f, err := Named(ctx, peer, name); err != nil || f.Name != "" || name == "" {
+		return f.Name != "", err
+	}
+
+	empty := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: &apiv1.Key{Kind: "Config", Namespace: name, Name: "fork-check"}}
+	_, err := peer.Plan(ctx, &apiv1.ApplyRequest{Edits: []*apiv1.Edit{empty}}) // the caller's own request meets any other error
+	return client.Is(err, api.Invalid), nil
+}

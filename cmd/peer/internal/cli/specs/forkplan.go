@@ -16,17 +16,13 @@ import (
 // forkPlan describes the effects of a request for a fork.
 func forkPlan(req *apiv1.ForkRequest, plan *apiv1.ForkResponse) string {
 	f, _ := fork.Read(req.GetName(), plan.GetSettings())
-	switch {
-	case req.GetLift() && !plan.GetExisted():
-		return fmt.Sprintf("%s was a fork of %s, and its name is free again\n", f.Name, f.Source)
-	case req.GetLift():
-		const format = "%s loses its fence, and no longer expires; its pods restart, with the secrets of %s, and specs that name %[2]s " +
-			"go there again\n"
-		return fmt.Sprintf(format, f.Name, f.Source)
-	}
-
 	var b strings.Builder
 	switch {
+	case req.GetLift() && !plan.GetExisted():
+		fmt.Fprintf(&b, "%s was a fork of %s, and its name becomes free\n", f.Name, f.Source)
+	case req.GetLift():
+		fmt.Fprintf(&b, "%s loses its fence, and no longer expires; its pods restart, with the secrets of %s, and specs that name %[2]s "+
+			"go there again\n", f.Name, f.Source)
 	case !plan.GetExisted():
 		fmt.Fprintf(&b, "%s is a new fork of %s\n", f.Name, f.Source)
 	case req.GetRefresh():
@@ -41,6 +37,11 @@ func forkPlan(req *apiv1.ForkRequest, plan *apiv1.ForkResponse) string {
 			label = ""
 		}
 	}
+	if req.GetLift() {
+		lines("changes", plan.GetNotes()...)
+		return b.String()
+	}
+
 	lines("objects", countKinds(plan.GetObjects())...)
 	for _, v := range plan.GetVolumes() {
 		lines("data", describeCopy(v, req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS))
