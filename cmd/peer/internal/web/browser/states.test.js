@@ -59,7 +59,7 @@ test("the list of apps gives the source and the end of a fork", async (t) => {
   const { page } = await show(t, item("Deployment"), { fork: { source: "shop", endsMs: String(3 * 86400e3 + 60e3) } });
   await page.evaluate(() => void (location.hash = "#/apps"));
 
-  await page.getByRole("rowheader", { name: /default fork of shop, ends in 3/ }).waitFor();
+  await page.locator("th", { hasText: "default fork of shop, ends in 3 days" }).waitFor();
 });
 
 for (const [intended, tone] of [[true, "idle"], [false, "critical"]]) {
