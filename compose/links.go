@@ -263,7 +263,7 @@ func haveSameWriters(ctx context.Context, c Cluster, a, b string) (bool, error) 
 		return false, err
 	}
 
-	mayDiffer := func(role *apiv1.UserRole) bool { // the peer judges what a pattern covers
+	mayDiffer := func(role *apiv1.UserRole) bool { // the peer matches the patterns
 		return role.GetNamespace() == a || role.GetNamespace() == b || strings.HasSuffix(role.GetNamespace(), "*")
 	}
 	for _, user := range all.GetUsers() {

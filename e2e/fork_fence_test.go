@@ -180,12 +180,36 @@ func (c *cluster) forkSiteIsPrivate(t *testing.T, password string) {
 	}
 }
 
+// webWithData is an app with a volume.
+const webWithData = `{kind: Deployment, name: web, spec: {stop: {grace: 1s}, volumes: {data: {type: directory}},
+  containers: {app: {image: "localhost/hello:1", ports: {http: 8080}, mounts: {data: {path: /data}}}}}}`
+
+func TestADrainMovesAForkWithItsFence(t *testing.T) {
+	c := need(t)
+	says(t, c.ask(t, 1, webWithData, "apply", "-n", "shop", "--wait", "-f", "-").String(), "exit code 0")
+	c.must(t, 1, "fork", "shop", "pr")
+
+	home := c.dataOf(t, "pr")["home"][0].GetMachine()
+	c.must(t, 1, "machine", "drain", home)
+	pods := map[string]seen{}
+	for _, project := range []string{"shop", "pr"} {
+		hasMoved := func(s seen) bool { return s.ready() && s.status("machine") != home }
+		pods[project] = c.await(t, 1, "pod/"+project+"/"+c.podOf(t, project, "web"), "ready elsewhere", hasMoved)
+	}
+
+	urlOf := func(project string) string {
+		return "http://" + net.JoinHostPort(pods[project].status("address"), "8080") + "/"
+	}
+	for _, project := range []string{"shop", "pr"} {
+		c.awaitFetch(t, project+"/"+c.podOf(t, project, "web"), urlOf(project), " from web")
+	}
+	says(t, c.fetch(t, "pr/"+c.podOf(t, "pr", "web"), urlOf("shop")), "connection refused")
+}
+
 // A fork's apps sleep, and it is deleted when its time is over. A machine that is cut off does not promise to keep it.
 func TestAForkGoesAway(t *testing.T) {
 	c := need(t)
-	const app = `{kind: Deployment, name: web, spec: {stop: {grace: 1s}, volumes: {data: {type: directory}},
-  containers: {app: {image: "localhost/hello:1", ports: {http: 8080}, mounts: {data: {path: /data}}}}}}`
-	says(t, c.ask(t, 1, app, "apply", "-n", "shop", "--wait", "-f", "-").String(), "exit code 0")
+	says(t, c.ask(t, 1, webWithData, "apply", "-n", "shop", "--wait", "-f", "-").String(), "exit code 0")
 
 	c.must(t, 2, "fork", "shop", "pr", "--sleep", "1s")
 	c.awaitAsleep(t, "pr/"+c.podOf(t, "pr", "web"))

@@ -66,14 +66,11 @@ func readyPods(app *apiv1.Summary) string {
 	return fmt.Sprintf("%d/%d", app.GetReady(), app.GetWanted())
 }
 
-// images returns the images of an app. A terminal gets them without their digests, and a pipe with short ones.
+// images returns the images of an app. A terminal gets them without their digests.
 func (s Style) images(app *apiv1.Summary) (list []string) {
 	for _, image := range app.GetImages() {
-		switch name, digest, isPinned := strings.Cut(image, "@"); {
-		case s.Width > 0:
-			image = name
-		case isPinned && !s.Wide:
-			image = name + "@" + shortDigest(digest)
+		if s.Width > 0 {
+			image, _, _ = strings.Cut(image, "@")
 		}
 		list = append(list, image)
 	}

@@ -20,8 +20,6 @@ type Style struct {
 	Color bool
 	// Width is the number of columns of the terminal, or 0 if there is no terminal.
 	Width int
-	// Wide keeps the digests of images whole.
-	Wide bool
 	// Kinds is the catalog of kinds. Nil means the built-in kinds.
 	Kinds *api.Catalog
 	// NamesDefault adds the namespace "default" to the names of apps, for a reader whose bare names mean another one.

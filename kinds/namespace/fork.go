@@ -35,7 +35,7 @@ var forkGroup = api.Group{Path: fork.Group,
 	Doc: "Makes the namespace a fork. Only `peer fork` changes these fields, and the Namespace goes with the fork's last object. " +
 		"Its name then takes no specs until it is forked again, or lifted. A fork can't be the source of another. " +
 		"Its pods reach only each other, its internal sites, and the destinations of allow. " +
-		"Each spec that is written to it loses what the fence can't cover: host, interfaces, routes, nameservers, devices, cdi, " +
+		"Each spec that is written to it loses the settings that bypass the fence: host, interfaces, routes, nameservers, devices, cdi, " +
 		"privileged, anySyscall, setuid, added capabilities, rtprio, and references to objects of other namespaces. It also loses " +
 		"schedules, updates, access, published ports, pools, links, backups, copies, failover, a site's dns, tls.acme.dns, " +
 		"tls.default and canonicalHost, and ipv4: clat becomes masquerade. " +

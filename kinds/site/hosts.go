@@ -47,7 +47,7 @@ func deriveTaken(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields) {
 	}
 }
 
-// takes reports whether a site that lists a host would get requests from one that lists theirs, which may be a wildcard.
-func takes(host, theirs string) bool {
+// Takes reports whether a site that lists a host would get requests from one that lists theirs, which may be a wildcard.
+func Takes(host, theirs string) bool {
 	return strings.EqualFold(host, theirs) || strings.EqualFold(wildcardOf(host), theirs)
 }

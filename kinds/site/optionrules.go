@@ -39,7 +39,7 @@ func siteOptionRules(f api.Fields, add api.Report) {
 	}
 
 	host := f.String(fieldCanonicalHost)
-	listed := slices.ContainsFunc(f.Strings("spec.hosts"), func(theirs string) bool { return takes(host, theirs) })
+	listed := slices.ContainsFunc(f.Strings("spec.hosts"), func(theirs string) bool { return Takes(host, theirs) })
 	if f.Has(fieldCanonicalHost) && (!isHostName(host) || !listed) {
 		add(fieldCanonicalHost, "%q is not one of the site's hosts; add it to spec.hosts", host)
 	}

@@ -152,7 +152,7 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 	return d, err
 }
 
-// guardOf returns a Guard that fails once the target of a request is not what it is now.
+// guardOf returns a Guard that fails if the target of a request changes before the write.
 func guardOf(c *peer.Core, req *apiv1.ForkRequest, exists bool) confine.Guard {
 	unchanged := confine.Unchanged(c, []peer.Edit{{Key: fork.Key(req.GetName())}})
 	return func(c *peer.Core) *api.Error {
@@ -193,9 +193,9 @@ func mayAsk(caller access.Caller, req *apiv1.ForkRequest) *api.Error {
 	return caller.May(needs...)
 }
 
-// opening returns the need of a caller who lets the secrets and the data of a source out. what is the subject of its reason.
-func opening(source, what string) access.Need {
-	return access.Need{Right: access.Grant, Namespace: source, Because: what + " an admin of the fork's source"}
+// opening returns the right that it takes to let out a source's secrets and data. Its reason begins with action.
+func opening(source, action string) access.Need {
+	return access.Need{Right: access.Grant, Namespace: source, Because: action + " an admin of the fork's source"}
 }
 
 func (d draft) set(req *apiv1.ForkRequest) Change {

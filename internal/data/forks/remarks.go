@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -14,7 +13,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// remark adds notes about the settings of a request that may not do what the caller expects.
+// remark adds notes about the settings of a request that may surprise the caller.
 func (d *draft) remark(c *peer.Core, req *apiv1.ForkRequest) {
 	note := func(format string, args ...any) { d.notes = append(d.notes, fmt.Sprintf(format, args...)) }
 
@@ -38,10 +37,7 @@ func (d *draft) remark(c *peer.Core, req *apiv1.ForkRequest) {
 
 // isServedElsewhere reports whether a site outside of a namespace answers for a host that it does not name.
 func isServedElsewhere(c *peer.Core, namespace, host string) bool {
-	covers := func(pattern string) bool {
-		end, isWildcard := strings.CutPrefix(strings.ToLower(pattern), "*")
-		return isWildcard && strings.HasSuffix(host, end)
-	}
+	covers := func(theirs string) bool { return site.Takes(host, theirs) }
 	for _, o := range c.Cluster(nil).Objects(site.All().Kind) {
 		hosts, isOther := o.Fields.Strings(fieldHosts), !o.Deleted && o.Key.Namespace != namespace
 		if isOther && !site.IsInternal(o.Fields) && (len(hosts) == 0 || slices.ContainsFunc(hosts, covers)) {

@@ -120,13 +120,9 @@ func TestAppsPrintsNamesThatWorkUnderADefaultNamespace(t *testing.T) {
 
 func TestAForkShowsItsSourceItsExitsAndItsEnd(t *testing.T) {
 	f, status := servingShop()
-	digest := "sha256:" + strings.Repeat("0123456789abcdef", 4)
-	status.Apps[0].Images = []string{"web:1@" + digest}
 	status.Apps[0].Fork = &apiv1.ForkInfo{Source: "live", Allow: []string{"project/mail"}, EndsMs: time.Now().AddDate(9, 0, 0).UnixMilli()}
 
 	for _, line := range []string{"apps", "status shop", "why shop"} {
 		f.run(t, strings.Fields(line)...).wantOut(t, "shop is a fork of live;", "and project/mail;", "it is deleted with its data in ")
 	}
-	f.run(t, "apps").wantOut(t, "web:1@sha256:0123456789ab ")
-	f.run(t, "apps", "-o", "wide").wantOut(t, digest)
 }

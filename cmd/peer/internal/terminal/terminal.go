@@ -50,7 +50,7 @@ func Columns() int {
 
 // Style returns the style in which answers are printed.
 func (t *Terminal) Style() text.Style {
-	style := text.Style{Now: t.Clock.Now(), Color: t.Color, Kinds: t.Kinds, NamesDefault: t.NamesDefault, Wide: t.wide}
+	style := text.Style{Now: t.Clock.Now(), Color: t.Color, Kinds: t.Kinds, NamesDefault: t.NamesDefault}
 	if !t.wide {
 		style.Width = t.Width
 	}

@@ -32,7 +32,7 @@ or a single pod. The exit code is 0 whatever their states; that of peer status r
 A single pod can also show how it has ended, or that its machine is silent. "with warning" may follow a state.
 URLs come from sites, pools and host ports. A port that is not known to speak HTTP is shown as ADDRESS:PORT; name it
 http or https to get a link. A terminal shows the first URL and image; -o wide and pipes get all.
-Only -o wide has whole digests. A line below the table gives the source, the exits and the end of each fork.`
+For each fork, a line below the table gives its source, its allowed destinations and its expiry.`
 
 // AppsCommand returns `peer apps`.
 func AppsCommand(c *command.Parts) *cobra.Command {
