@@ -9,19 +9,27 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// isFrozen reports whether the kernel has frozen the cgroup of a process.
+// isFrozen reports whether the kernel has frozen a process. With cgroup v1, its cgroup may never finish freezing if a probe was just
+// starting, so this looks at the threads of the process, which then sleep uninterruptibly.
 func isFrozen(pid int64) bool {
 	cgroups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if v1 := regexp.MustCompile(`:freezer:(.*)`).FindSubmatch(cgroups); v1 != nil {
 		state, _ := os.ReadFile(fmt.Sprintf("/sys/fs/cgroup/freezer%s/freezer.state", v1[1]))
-		return string(state) == "FROZEN\n"
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		canRun := func(thread string) bool {
+			status, _ := os.ReadFile(thread)
+			return !strings.Contains(string(status), "State:\tD")
+		}
+		return (string(state) == "FROZEN\n" || string(state) == "FREEZING\n") && len(threads) > 0 && !slices.ContainsFunc(threads, canRun)
 	}
 
 	_, v2, _ := strings.Cut(strings.TrimSpace(string(cgroups)), "0::")
@@ -119,6 +127,9 @@ func TestShortLease(t *testing.T) {
 	until(t, "the pod is frozen again", func() bool {
 		elsewhere := c.current(t, 2, "leased").number("containers.app.pid")
 		frozen := isFrozen(pid)
+		if !alive(pid) {
+			t.Fatalf("the process %d was killed, and not frozen", pid)
+		}
 		if !frozen && elsewhere != 0 && elsewhere != pid {
 			t.Fatalf("the pod has started as the process %d before %d was frozen", elsewhere, pid)
 		}

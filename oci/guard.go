@@ -24,8 +24,6 @@ const (
 	lookAgain = 100 * time.Millisecond
 	// readAgain is the longest sleep of a guard. The deadline comes closer when a pod gets another lease.
 	readAgain = 500 * time.Millisecond
-	// freezePatience is how long a freeze may take. A process that waits for a device may not freeze at all.
-	freezePatience = 500 * time.Millisecond
 )
 
 // BootTime reads CLOCK_BOOTTIME, which continues while the machine sleeps and never jumps.
@@ -155,7 +153,7 @@ func (g *guard) run(ctx context.Context) {
 			tenure = 0
 		}
 		if until <= now {
-			g.stop(ctx, tenure)
+			g.stop(tenure)
 			wake.After(ctx, lookAgain)
 			continue
 		}
@@ -172,7 +170,7 @@ func (g *guard) run(ctx context.Context) {
 }
 
 // stop makes sure that no process of the pod runs.
-func (g *guard) stop(ctx context.Context, tenure uint64) {
+func (g *guard) stop(tenure uint64) {
 	switch {
 	case len(processes(g.cgroup)) == 0:
 		g.thaw()
@@ -180,29 +178,20 @@ func (g *guard) stop(ctx context.Context, tenure uint64) {
 		if !staysFrozen(g.cgroup) {
 			g.kill()
 		}
-	case g.killing || tenure == 0 || !g.freeze(ctx, tenure):
+	case g.killing || tenure == 0 || !g.freeze(tenure):
 		g.kill()
 	}
 }
 
-// freeze reports whether the pod has frozen in time.
-func (g *guard) freeze(ctx context.Context, tenure uint64) bool {
+// freeze freezes the pod, and reports whether that has worked.
+func (g *guard) freeze(tenure uint64) bool {
 	g.freezes = Freezes{Count: g.freezes.Count + 1, Began: BootTime(), Tenure: tenure}
 	if !g.save() { // the next guard would not know that the pod is frozen
 		return false
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, freezePatience)
-	defer cancel()
-	for {
-		freezeContainers(g.cgroup, true)
-		if areContainersFrozen(g.cgroup) {
-			return true
-		}
-		if !wake.After(ctx, 5*time.Millisecond) {
-			return false
-		}
-	}
+	freezeContainers(g.cgroup, true)
+	return staysFrozen(g.cgroup)
 }
 
 // thaw ends a freeze, if there is one.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -22,6 +23,18 @@ type frozenPod struct {
 }
 
 const firstTenure = 7
+
+// areContainersFrozen reports whether all processes in a pod's cgroup are frozen.
+func areContainersFrozen(cgroup string) bool {
+	f, all := machineFreezer(), processes(cgroup)
+	frozen := map[int]bool{}
+	for _, dir := range slices.DeleteFunc(f.children(cgroup), func(dir string) bool { return !f.isFrozen(dir) }) {
+		for _, pid := range processesBelow(dir) {
+			frozen[pid] = true
+		}
+	}
+	return !slices.ContainsFunc(all, func(pid int) bool { return !frozen[pid] })
+}
 
 func newFrozenPod(t *testing.T, id string) frozenPod {
 	t.Helper()

@@ -20,6 +20,9 @@ type freezer struct {
 	// The file control takes on or off. The file asked holds 1 from then on, and state contains frozen once all processes have stopped.
 	control, asked, state string
 	on, off, frozen       string
+	// canDeadlock is true of cgroup v1. In execve, a thread waits for the end of the others, which can't end once they are frozen.
+	// Only a thaw ends that wait.
+	canDeadlock bool
 }
 
 func machineFreezer() freezer {
@@ -27,6 +30,7 @@ func machineFreezer() freezer {
 		const file = "freezer.state"
 		return freezer{
 			root: cgroupRoot + "/freezer", control: file, asked: "freezer.self_freezing", state: file, on: "FROZEN", off: "THAWED", frozen: "FROZEN",
+			canDeadlock: true,
 		}
 	}
 	const file = "cgroup.freeze"
@@ -62,24 +66,12 @@ func (f freezer) children(cgroup string) (dirs []string) {
 func freezeContainers(cgroup string, frozen bool) {
 	f := machineFreezer()
 	for _, dir := range f.children(cgroup) {
-		_ = f.set(dir, frozen) // it may have just been removed, and areContainersFrozen tells the outcome
+		_ = f.set(dir, frozen) // it may have just been removed, and staysFrozen tells the outcome
 	}
 }
 
-// areContainersFrozen reports whether all processes in a pod's cgroup are frozen.
-func areContainersFrozen(cgroup string) bool {
-	f, all := machineFreezer(), processes(cgroup)
-	frozen := map[int]bool{}
-	for _, dir := range slices.DeleteFunc(f.children(cgroup), func(dir string) bool { return !f.isFrozen(dir) }) {
-		for _, pid := range processesBelow(dir) {
-			frozen[pid] = true
-		}
-	}
-	return !slices.ContainsFunc(all, func(pid int) bool { return !frozen[pid] })
-}
-
-// staysFrozen reports whether no process of a pod can run, after [areContainersFrozen] has held. Unlike that, it accepts a command that
-// runc is just adding to a frozen container, which stops before its program begins.
+// staysFrozen reports whether no process of a pod can go on with its program. That holds as soon as the kernel has been asked to freeze
+// it. A process may still be in a system call then, and reach the frozen state late or never: a disk may be slow, or see [freezer].
 func staysFrozen(cgroup string) bool {
 	f := machineFreezer()
 	children := f.children(cgroup)
@@ -89,6 +81,9 @@ func staysFrozen(cgroup string) bool {
 	}
 	return len(children) > 0 && !slices.ContainsFunc(children, canRun) && len(listed(f.root+cgroup+"/cgroup.procs")) == 0
 }
+
+// firstPauseTry is how long [Pause] waits before it suspects a deadlock and begins again. Later tries are longer, since a disk may be slow.
+const firstPauseTry = 100 * time.Millisecond
 
 // Pause freezes all processes of a pod and waits until they have stopped, or thaws them.
 func Pause(ctx context.Context, namespace, podID string, paused bool) error {
@@ -100,7 +95,15 @@ func Pause(ctx context.Context, namespace, podID string, paused bool) error {
 		}
 		return nil
 	}
+
+	began, patience := time.Now(), firstPauseTry
 	for {
+		if f.canDeadlock && time.Since(began) > patience {
+			_ = f.set(dir, false) // the next write reports errors
+			wake.After(ctx, firstPauseTry/10)
+			patience *= 2
+		}
+
 		err := f.set(dir, true)
 		if errors.Is(err, fs.ErrNotExist) { // a container that is about to start must find it frozen
 			err = os.MkdirAll(dir, 0o755)

@@ -26,10 +26,12 @@ type guard struct {
 
 // The times of the real guard.
 const (
-	lookAgain      = 100 * time.Millisecond
-	readAgain      = 500 * time.Millisecond
-	freezePatience = 500 * time.Millisecond
+	lookAgain = 100 * time.Millisecond
+	readAgain = 500 * time.Millisecond
 )
+
+// lateKill is how long a pod runs on after a freeze that has failed. The real guard kills it at once, so this tests the lease's margin.
+const lateKill = 500 * time.Millisecond
 
 func (g *guard) watch() {
 	m := g.h.m
@@ -70,7 +72,7 @@ func (g *guard) stop() time.Duration {
 	case g.isKilling || g.isOld || g.lease.Tenure == 0:
 		g.kill("a pod is killed without a freeze")
 	case !g.freeze(in):
-		return freezePatience
+		return lateKill
 	}
 	return lookAgain
 }

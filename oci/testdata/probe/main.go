@@ -57,6 +57,8 @@ func main() {
 		fork(args)
 	case "nest":
 		nest(args)
+	case "again": // replaces itself for ever
+		panic(syscall.Exec("/bin/probe", os.Args, nil))
 	case "write":
 		if err := os.WriteFile(args[0], []byte(args[1]), 0o644); err != nil {
 			panic(err)
