@@ -1,10 +1,15 @@
 package server_test
 
 import (
+	"context"
+	"log/slog"
 	"testing"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/data/forks"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/peer"
 )
 
 // whilePaused runs a function once, during the next snapshot.
@@ -58,6 +63,36 @@ func TestADeployMarksNoProjectThatWasLiftedDuringItsSnapshots(t *testing.T) {
 
 	_, err := m.admin.Apply(t.Context(), m.requestWithSnapshots(database("shop-pr-1", "", 3)))
 	failsWith(t, err, "lifted or deleted meanwhile")
+}
+
+// The expiry has found the fork to be due, and is asking the voters.
+func TestTheExpirySparesAForkThatWasLiftedMeanwhile(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Config shop/x", "values: {a: b}"))
+	req := forkOfShop()
+	req.LifetimeMs = new(int64(1000))
+	m.admin.fork(req)
+
+	read := func(ctx context.Context, do func(*peer.Core) *api.Error) error {
+		var fault *api.Error
+		if err := m.rig.Driver.Query(ctx, func(c *peer.Core) { fault = do(c) }); err != nil || fault == nil {
+			return err
+		}
+		return fault
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	writer := forks.Writer{
+		Confirm: func(context.Context, []api.Key) error {
+			m.lift("shop-pr-1")
+			return nil
+		},
+		Commit: func(ctx context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
+			defer stop()
+			failsWith(t, read(ctx, c.Guard), "it has changed meanwhile")
+			return nil, context.Canceled
+		},
+	}
+	must(t, forks.Expiry{Read: read, Writer: writer, Log: slog.New(slog.DiscardHandler)}.Run(ctx, m.rig.Driver.Turned))
 }
 
 func TestALateDeployOfAPreviewChangesNothing(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/internal/data/forks"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/spec/fork"
-	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/volumes"
 )
@@ -19,38 +18,29 @@ func (s *Server) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkR
 	forker := forks.Forker{
 		Read: s.read, Snapshots: s.changes.Snapshots, Vault: s.cfg.Vault, Privileges: s.privileges, Trail: s.trail,
 		Plan: func(ctx context.Context, c forks.Change) (*apiv1.PlanResponse, error) {
-			return s.changes.Plan(ctx, s.setOfFork(c))
+			return s.changes.Plan(ctx, setOfFork(c))
 		},
-		Write: func(ctx context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
-			return s.changes.Write(ctx, s.setOfFork(c))
-		},
+		Writer: s.forkWriter(),
 	}
 	return forker.Fork(ctx, req)
 }
 
 // ExpireForks deletes the forks whose time is over, until the context ends.
 func ExpireForks(ctx context.Context, s *Server) error {
-	write := func(ctx context.Context, c forks.Change) error {
-		_, err := s.changes.Write(ctx, s.setOfFork(c))
-		return err
-	}
-	return forks.Expiry{Read: s.read, Write: write, Log: s.cfg.Logger}.Run(ctx, s.cfg.Driver.Turned)
+	return forks.Expiry{Read: s.read, Writer: s.forkWriter(), Log: s.cfg.Logger}.Run(ctx, s.cfg.Driver.Turned)
 }
 
-func (s *Server) setOfFork(c forks.Change) changes.Set {
-	namespace := []api.Key{fork.Key(c.Fork)}
-	set := changes.Set{Author: c.Author, Message: c.Message, Edits: c.Edits, Guard: c.Guard, Exempt: namespace}
-	if c.DecidesEnd {
-		voters := updater.Voters{Read: s.read, StatusOn: s.statusOn}
-		set.Precondition = func(ctx context.Context) error {
-			if err := voters.Confirm(ctx, namespace); err != nil {
-				const format = "the end of a fork is up to the voters, but %w; nothing was changed. Try again when they are reachable"
-				return wire.Error(api.Errorf(api.NoMajority, format, err))
-			}
-			return nil
-		}
+func (s *Server) forkWriter() forks.Writer {
+	return forks.Writer{
+		Commit: func(ctx context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
+			return s.changes.Write(ctx, setOfFork(c))
+		},
+		Confirm: updater.Voters{Read: s.read, StatusOn: s.statusOn}.Confirm,
 	}
-	return set
+}
+
+func setOfFork(c forks.Change) changes.Set {
+	return changes.Set{Author: c.Author, Message: c.Message, Edits: c.Edits, Guard: c.Guard, Exempt: []api.Key{fork.Key(c.Fork)}}
 }
 
 // copyForFork copies the data of a volume for a fork, on this machine, or says what that would cost.

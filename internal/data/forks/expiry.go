@@ -20,9 +20,9 @@ const Author = "loop-fork"
 
 // Expiry deletes the forks whose time is over, while its machine is the first reachable voter.
 type Expiry struct {
-	Read  sources.Read
-	Write func(context.Context, Change) error
-	Log   *slog.Logger
+	Read   sources.Read
+	Writer Writer
+	Log    *slog.Logger
 }
 
 // Run runs rounds until the context ends. While no fork has an end, it waits for the core's next turn.
@@ -56,7 +56,7 @@ func (e Expiry) round(ctx context.Context) (waits bool) {
 	})
 
 	for _, change := range due {
-		if err := e.Write(ctx, change); err != nil && ctx.Err() == nil {
+		if _, err := e.Writer.write(ctx, change); err != nil && ctx.Err() == nil {
 			e.Log.Warn("can't delete a fork whose time is over", "fork", change.Fork, "error", err)
 		}
 	}

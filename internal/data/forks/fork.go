@@ -28,23 +28,13 @@ import (
 // Forker answers the requests for forks.
 type Forker struct {
 	Read sources.Read
-	// Plan and Write take a change set as it is, and ask for no right to the fork's Namespace.
+	// Plan is like [Writer.Commit], and changes nothing.
 	Plan       func(context.Context, Change) (*apiv1.PlanResponse, error)
-	Write      func(context.Context, Change) (*apiv1.ApplyResponse, error)
+	Writer     Writer
 	Snapshots  snapshots.Taker
 	Vault      *vault.Follower
 	Privileges *access.Privileges
 	Trail      *trail.Trail
-}
-
-// Change is a change set for one fork.
-type Change struct {
-	Fork, Author, Message string
-	Edits                 []peer.Edit
-	Guard                 confine.Guard
-	// DecidesEnd means that it deletes the fork for its time, or removes its end. That needs a majority of the voters to have the same
-	// Namespace, so that the two sides of a partition can't do both.
-	DecidesEnd bool
 }
 
 // draft is a fork's change set without its data.
@@ -104,7 +94,7 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 	// 4. Write the change set. The caller's leaving must not make its outcome uncertain.
 	ctx = context.WithoutCancel(ctx)
 	if set.Edits, err = f.withData(ctx, d, req, dataOf(marks, req.GetName())); err == nil {
-		out.Applied, err = f.Write(ctx, set)
+		out.Applied, err = f.Writer.write(ctx, set)
 	}
 	if err != nil {
 		copier.Discard(ctx, taken)

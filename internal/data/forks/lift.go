@@ -49,7 +49,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 	if err := f.Trail.Before(ctx, audit.Of("fork", fork.Key(settings.Source), "lift the fence of "+settings.Name)); err != nil {
 		return nil, wire.Error(err)
 	}
-	out.Applied, err = f.Write(ctx, set)
+	out.Applied, err = f.Writer.write(ctx, set)
 	return out, err
 }
 
