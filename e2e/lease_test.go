@@ -19,7 +19,7 @@ import (
 )
 
 // isFrozen reports whether the kernel has frozen a process. With cgroup v1, its cgroup may never finish freezing if a probe was just
-// starting, so this looks at the threads of the process, which then sleep uninterruptibly.
+// starting, so this then looks at the threads of the process, which sleep uninterruptibly.
 func isFrozen(pid int64) bool {
 	cgroups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if v1 := regexp.MustCompile(`:freezer:(.*)`).FindSubmatch(cgroups); v1 != nil {
@@ -29,7 +29,7 @@ func isFrozen(pid int64) bool {
 			status, _ := os.ReadFile(thread)
 			return !strings.Contains(string(status), "State:\tD")
 		}
-		return (string(state) == "FROZEN\n" || string(state) == "FREEZING\n") && len(threads) > 0 && !slices.ContainsFunc(threads, canRun)
+		return string(state) == "FROZEN\n" || (string(state) == "FREEZING\n" && len(threads) > 0 && !slices.ContainsFunc(threads, canRun))
 	}
 
 	_, v2, _ := strings.Cut(strings.TrimSpace(string(cgroups)), "0::")

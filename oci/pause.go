@@ -82,7 +82,8 @@ func staysFrozen(cgroup string) bool {
 	return len(children) > 0 && !slices.ContainsFunc(children, canRun) && len(listed(f.root+cgroup+"/cgroup.procs")) == 0
 }
 
-// firstPauseTry is how long [Pause] waits before it suspects a deadlock and begins again. Later tries are longer, since a disk may be slow.
+// firstPauseTry is how long [Pause] waits before it suspects a deadlock, thaws briefly and begins again. Later tries and thaws are
+// longer, since the disk or the processors may be busy.
 const firstPauseTry = 100 * time.Millisecond
 
 // Pause freezes all processes of a pod and waits until they have stopped, or thaws them.
@@ -100,7 +101,7 @@ func Pause(ctx context.Context, namespace, podID string, paused bool) error {
 	for {
 		if f.canDeadlock && time.Since(began) > patience {
 			_ = f.set(dir, false) // the next write reports errors
-			wake.After(ctx, firstPauseTry/10)
+			wake.After(ctx, patience/10)
 			patience *= 2
 		}
 

@@ -16,12 +16,12 @@ import (
 func interruptExecs(t *testing.T, do func(f *fixture)) {
 	t.Helper()
 	f := newFixture(t)
-	first := f.ensure(app("again"))[0]
+	f.ensure(app("again"))
 	for n := range 100 {
 		wake.After(f.ctx, time.Duration(n)*50*time.Microsecond)
 		do(f)
 	}
-	if !alive(first.PID) {
+	if len(processes(podCgroup(f.cfg.Namespace, f.pod.ID))) == 0 {
 		t.Error("the program has ended")
 	}
 }

@@ -66,7 +66,7 @@ func (e Expiry) round(ctx context.Context) (waits bool) {
 // deletion returns the change that deletes a fork with its data. It fails if the fork has been extended or lifted meanwhile, or has
 // other objects.
 func deletion(c *peer.Core, f fork.Fork) Change {
-	change := Change{Fork: f.Name, Author: Author, Message: "the fork's time is over", DecidesEnd: true}
+	change := Change{Fork: f.Name, Author: Author, Message: "the fork's time is over", Decides: f.Ends}
 	keys := keysOf(c, f.Name)
 	for _, key := range append(slices.Clone(keys), fork.Key(f.Name)) {
 		change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: key})

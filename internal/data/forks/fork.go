@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -41,8 +42,8 @@ type Forker struct {
 type draft struct {
 	settings fork.Fork
 	existed  bool
-	// hadEnd is true if it existed with an end.
-	hadEnd bool
+	// oldEnd is zero unless it existed with an end.
+	oldEnd time.Time
 	guard  confine.Guard
 	edits  []peer.Edit
 	notes  []string
@@ -193,10 +194,12 @@ func (d draft) set(req *apiv1.ForkRequest) Change {
 	if d.existed && req.GetRefresh() {
 		message = "refresh from " + req.GetSource()
 	}
-	return Change{
-		Fork: req.GetName(), Author: req.GetAuthor(), Message: message, Edits: d.edits, Guard: d.guard,
-		DecidesEnd: d.hadEnd && d.settings.Lifetime == 0,
+
+	change := Change{Fork: req.GetName(), Author: req.GetAuthor(), Message: message, Edits: d.edits, Guard: d.guard}
+	if d.settings.Lifetime == 0 {
+		change.Decides = d.oldEnd
 	}
+	return change
 }
 
 func (d draft) describe(plan *apiv1.PlanResponse, copies []*apiv1.VolumeSnapshot) *apiv1.ForkResponse {

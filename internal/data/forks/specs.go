@@ -38,7 +38,7 @@ func (d *draft) own(key api.Key) api.Key {
 // change drafts the edits that give an existing fork its new settings.
 func (d *draft) change(c *peer.Core, source project) {
 	old, _ := fork.Of(c.Cluster(nil), d.settings.Name)
-	d.hadEnd = old.Lifetime > 0
+	d.oldEnd = old.Ends
 	d.edits = []peer.Edit{confine.Patch(peer.Edit{Key: fork.Key(old.Name)}, old.Fields(), d.settings.Fields())}
 
 	specs := map[api.Key]api.Fields{}

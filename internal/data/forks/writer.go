@@ -19,10 +19,13 @@ type Change struct {
 	Fork, Author, Message string
 	Edits                 []peer.Edit
 	Guard                 confine.Guard
-	// DecidesEnd means that it deletes the fork for its time, or removes its end. That needs a majority of the voters to have the same
-	// Namespace before and afterwards, so that the two sides of a partition can't do both.
-	DecidesEnd bool
+	// Decides is the fork's end, if the change set carries it out or removes it. Both need a majority of the voters to have the same
+	// Namespace. So a removal that a majority has before that time prevents the deletion, also in a partition.
+	Decides time.Time
 }
+
+// nearEnd is how long before a fork's end its deletion may have begun, on a machine whose clock is ahead.
+const nearEnd = 5 * time.Minute
 
 // Writer writes the change sets of forks.
 type Writer struct {
@@ -32,9 +35,9 @@ type Writer struct {
 	Confirm func(context.Context, []api.Key) error
 }
 
-// write commits a change set. If it removes the fork's end, and too few voters learn of that, the answer has a warning.
+// write commits a change set. If it removes the fork's end, and too few voters learn of that in time, the answer has a warning.
 func (w Writer) write(ctx context.Context, c Change) (*apiv1.ApplyResponse, error) {
-	if !c.DecidesEnd {
+	if c.Decides.IsZero() {
 		return w.Commit(ctx, c)
 	}
 
@@ -48,9 +51,9 @@ func (w Writer) write(ctx context.Context, c Change) (*apiv1.ApplyResponse, erro
 		return nil, err
 	}
 
-	if !w.spreads(ctx, namespace) {
-		const format = "too few voters have confirmed the change, so %s may still be deleted with its data when its time is over. " +
-			"Keep nothing of value in it until `peer apps` shows no end for it on the other machines"
+	if !w.spreads(ctx, namespace) || time.Until(c.Decides) < nearEnd {
+		const format = "the voters have not confirmed this well before the fork's end, so %s may still be deleted with its data. " +
+			"Keep nothing of value in it until `peer apps` shows it whole, and without an end, on each voter"
 		out.Warnings = append(out.Warnings, fmt.Sprintf(format, c.Fork))
 	}
 	return out, nil

@@ -6,23 +6,32 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
-func TestALiftWarnsUnlessTheVotersHaveIt(t *testing.T) {
+func TestALiftWarnsUnlessTheVotersHaveItInTime(t *testing.T) {
+	const always = 1_000_000
 	cases := map[string]struct {
-		refusals int // after the commit
-		warns    bool
-	}{"at once": {0, false}, "late": {3, false}, "cut off": {1_000_000, true}}
+		before, after int // how often the voters refuse, before and after the commit
+		left          time.Duration
+		want          string
+	}{
+		"at once":           {left: time.Hour, want: "written"},
+		"a slow voter":      {after: 3, left: time.Hour, want: "written"},
+		"cut off before":    {before: always, left: time.Hour, want: "refused"},
+		"cut off meanwhile": {after: always, left: time.Hour, want: "warned"},
+		"overdue":           {left: -time.Second, want: "warned"},
+	}
 
 	for name, c := range cases {
 		synctest.Test(t, func(t *testing.T) {
-			refusals := 0
+			refusals, got := c.before, "refused"
 			w := Writer{
 				Commit: func(context.Context, Change) (*apiv1.ApplyResponse, error) {
-					refusals = c.refusals
+					refusals, got = c.after, "written"
 					return &apiv1.ApplyResponse{}, nil
 				},
 				Confirm: func(context.Context, []api.Key) error {
@@ -33,9 +42,12 @@ func TestALiftWarnsUnlessTheVotersHaveIt(t *testing.T) {
 				},
 			}
 
-			out, err := w.write(t.Context(), Change{Fork: "pr", DecidesEnd: true})
-			if warns := strings.Contains(strings.Join(out.GetWarnings(), ""), "pr may still be deleted"); err != nil || warns != c.warns {
-				t.Errorf("%s: got %v, %v", name, out.GetWarnings(), err)
+			out, err := w.write(t.Context(), Change{Fork: "pr", Decides: time.Now().Add(c.left)})
+			if strings.Contains(strings.Join(out.GetWarnings(), ""), "pr may still be deleted") {
+				got = "warned"
+			}
+			if got != c.want || (err != nil) != (got == "refused") {
+				t.Errorf("%s: it was %s, with the error %v; want %s", name, got, err, c.want)
 			}
 		})
 	}
