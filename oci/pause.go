@@ -71,7 +71,7 @@ func freezeContainers(cgroup string, frozen bool) {
 }
 
 // staysFrozen reports whether no process of a pod can go on with its program. That holds as soon as the kernel has been asked to freeze
-// it. A process may still be in a system call then, and reach the frozen state late or never: a disk may be slow, or see [freezer].
+// it. A process in a system call may reach the frozen state much later, or never.
 func staysFrozen(cgroup string) bool {
 	f := machineFreezer()
 	children := f.children(cgroup)

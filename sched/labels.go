@@ -10,8 +10,8 @@ import (
 const LabelHostname = "node.hostname"
 
 // LabelFence is a label that every machine has, with the value true. Peers that know no forks don't see it, so they neither place nor
-// admit a pod that requires it.
-const LabelFence = "node.fence"
+// admit a pod that requires it. It has the project's own prefix, since people may already use any plain name.
+const LabelFence = "starling.dev/fence"
 
 // Label returns the value of one of the machine's labels.
 func (m Machine) Label(name string) (value string, ok bool) {

@@ -213,13 +213,22 @@ func TestADeployExtendsAFork(t *testing.T) {
 func TestTheMarksOfAForkStayInIt(t *testing.T) {
 	m := newMachine(t)
 	m.admin.apply(workload("Pod shop/db", "mounts: {data: {path: /d}}", "volumes: {data: {disposable: true}}",
-		"require: {node.fence: 'true'}"), "{kind: Namespace, name: shop, lifecycle: {fork: {source: bank, lifetime: 1s}}}")
+		"require: {starling.dev/fence: 'true'}"), "{kind: Namespace, name: shop, lifecycle: {fork: {source: bank, lifetime: 1s}}}")
 
 	if m.fieldsOf("pod/shop/db").Has(fork.WorkloadMark) || m.fieldsOf("volume/shop/db-data").Has("spec.disposable") {
 		t.Error("an export of a fork has marked production")
 	}
 	if m.fieldsOf("namespace/shop").Has(fork.FieldSource) {
 		t.Error("an apply has made production a fork")
+	}
+}
+
+func TestALabelOfAUserIsNoMark(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(workload("Pod shop/web", "", "require: {node.fence: east}"))
+
+	if got := m.fieldsOf("pod/shop/web"); got.Map("spec.require")["node.fence"] != "east" || got.Has(fork.WorkloadMark) {
+		t.Errorf("the pod requires %v", got.Map("spec.require"))
 	}
 }
 
