@@ -9,7 +9,7 @@ import (
 )
 
 // Hold fails the test for each fact of a release that is not among today's facts. The releases' facts are the lines of
-// the files with this name in the directories below testdata.
+// the files with this name in the directories below testdata. The lines of testdata/withdrawn.txt are exempt.
 //
 // If the variable FREEZE names a release, Hold first writes today's facts as that release's.
 func Hold(t testing.TB, testdata, name string, facts []string) {
@@ -27,6 +27,13 @@ func Hold(t testing.TB, testdata, name string, facts []string) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release in %s has a file %s (%v)", testdata, name, err)
 	}
+	withdrawn, err := os.ReadFile(filepath.Join(testdata, "withdrawn.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	facts = append(facts, strings.Split(string(withdrawn), "\n")...)
+	slices.Sort(facts)
+
 	for _, file := range files {
 		released, err := os.ReadFile(file)
 		if err != nil {

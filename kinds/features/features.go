@@ -45,10 +45,12 @@ const (
 	Failover = 17
 	// Forks adds forks of projects with their fence, and disposable volumes.
 	Forks = 18
+	// Retention adds the day for which deleted data is kept, and the fields that say which data a program needs.
+	Retention = 19
 )
 
-// Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Forks }
+// Latest returns the level of this program.
+func Latest() int { return Retention }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"

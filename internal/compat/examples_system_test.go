@@ -1,0 +1,47 @@
+//go:build system
+
+package compat
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// shown lists the Go programs that the manual tells people to copy.
+var shown = []string{"examples/loops/*/main.go", "client/example_test.go", "compose/example_test.go", "loop/example_test.go"}
+
+func TestTheExamplesOfTheLatestReleaseCompile(t *testing.T) {
+	const root = "../.."
+	released := t.TempDir()
+	if err := Checkout(t.Context(), root, Latest, released); err != nil {
+		t.Fatal(err)
+	}
+
+	replace := map[string]string{} // today's files, and the release's that the compiler reads in their place
+	var packages []string
+	for _, pattern := range shown {
+		files, err := filepath.Glob(filepath.Join(released, pattern))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("release %s has no %s (%v)", Latest, pattern, err)
+		}
+		for _, file := range files {
+			path := "." + file[len(released):]
+			replace[path] = file
+			packages = append(packages, "./"+filepath.Dir(path))
+		}
+	}
+
+	text, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		t.Fatal(err)
+	}
+	overlay := filepath.Join(t.TempDir(), "overlay.json")
+	if err := os.WriteFile(overlay, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := run(t.Context(), root, "go", append([]string{"vet", "-overlay", overlay}, packages...)...); err != nil {
+		t.Error(err)
+	}
+}
