@@ -33,8 +33,8 @@ install: build ## Copy bin/peer to PREFIX=/usr/local; `peer install` then makes 
 
 ARCHS := amd64 arm64
 DIST  := dist
-release: VERSION := 0.4.0
-release: ## Build Debian packages, and archives for Linux, macOS and Windows, in dist, signed with the file KEY (VERSION=0.4.0, ARCHS="amd64 arm64")
+release: VERSION := 0.5.0
+release: ## Build Debian packages, and archives for Linux, macOS and Windows, in dist, signed with the file KEY (VERSION=0.5.0, ARCHS="amd64 arm64")
 	@scripts/release '$(DIST)' '$(KEY)' $(VERSION) $(ARCHS)
 
 demo: ## Bring up three machines on this one and run the examples (calls sudo)

@@ -65,6 +65,7 @@ type Daemon struct {
 	data       *datadir.Watched
 	shares     *shares.Mounter
 	facts      *inventory.Facts
+	floor      *inventory.Floor
 	syncPorts  *syncports.Table
 	programs   *server.Programs
 	// scanned says whether the startup scan has finished in this process.
@@ -185,6 +186,8 @@ func (d *Daemon) connect(context.Context) error {
 		Device: d.tunnels, Cluster: d.facts.Cluster, Links: d.mesh.Paths(), Trust: d.verifier.Snapshot,
 		Members: d.mesh.Membership.Members, Ping: d.mesh.Transport.Ping,
 	}
+	d.floor = inventory.NewFloor(d.core)
+	d.facts.CheckFloor = d.floor.Check
 	d.facts.Entrance = d.entrance
 	d.inventory = inventory.Watcher{
 		Advertise: d.cfg.Advertise, Self: d.home.SelfKey, Facts: d.facts, Core: d.core, Network: d.network,

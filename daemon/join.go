@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/backup"
 	"starling.dev/starling/daemon/internal/home"
+	"starling.dev/starling/daemon/internal/inventory"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/store"
@@ -20,6 +21,9 @@ import (
 
 // ErrNoToken means that a machine without a cluster was told to join without a token.
 var ErrNoToken = errors.New("--token is missing; run `peer invite` on a machine of the cluster to get one")
+
+// ErrClusterTooOld ends the peer of a new machine whose cluster has to be upgraded first.
+var ErrClusterTooOld = inventory.ErrClusterTooOld
 
 // JoinRequest holds the arguments for joining a cluster.
 type JoinRequest struct {

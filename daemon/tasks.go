@@ -118,6 +118,7 @@ func (d *Daemon) networkTasks() []Task {
 		named("view", d.mesh.RotateView),
 		named("lost machines", d.mesh.GiveUpEarly),
 		named("silent homes", d.mesh.KnockOnHomes),
+		named("join", d.floor.Run),
 		named("addresses", d.inventory.WatchAddresses),
 		named("address", d.inventory.FollowAddress),
 		named("devices", d.inventory.FollowDevices),

@@ -151,7 +151,7 @@ func TestAnAlertKeepsToItsNamespaceAndItsSilencesAndWaitsForItsReceiver(t *testi
 	c.awaitSaid(t, 1, "needs the value url of secret/alarm/hook", "why", team)
 	c.setSecret(t, "secret/alarm/hook", "url", r.url)
 
-	c.must(t, 1, "--as", "bob", "alert", "silence", team, "deployment/quiet", "--for", "2h", "-m", "known")
+	c.must(t, 1, "--author", "bob", "alert", "silence", team, "deployment/quiet", "--for", "2h", "-m", "known")
 	c.apply(t, 1, "alice", spec)
 	r.setDown(true)
 	refuses(t, c.ask(t, 1, "", "alert", "test", team), "has failed", "503")

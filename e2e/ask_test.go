@@ -45,10 +45,17 @@ func (c *cluster) ask(t testing.TB, n int, input string, args ...string) answer 
 // program runs the program with exactly these arguments.
 func (c *cluster) program(t testing.TB, input string, args ...string) answer {
 	t.Helper()
+	return c.run(t, input, nil, args...)
+}
+
+// run is like program, with further variables.
+func (c *cluster) run(t testing.TB, input string, env []string, args ...string) answer {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), c.limitOf(args)) // cleanups use it too
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.peer, args...)
 	cmd.Stdin = strings.NewReader(input)
+	cmd.Env = append(cmd.Environ(), env...)
 	a := finish(t, cmd)
 	noteSecrets(args, input, a)
 	return a
@@ -90,7 +97,7 @@ func (c *cluster) must(t testing.TB, n int, args ...string) string {
 // apply applies a spec at machine n as a person.
 func (c *cluster) apply(t testing.TB, n int, author, spec string) answer {
 	t.Helper()
-	a := c.ask(t, n, spec, "--as", author, "apply", "-f", "-")
+	a := c.run(t, spec, []string{"SUDO_USER=" + author}, "--socket", c.lab.Socket(n), "apply", "-f", "-")
 	if a.code != 0 {
 		t.Fatalf("apply at m%d: %v", n, a)
 	}

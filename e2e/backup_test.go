@@ -33,7 +33,7 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	old.boot(t)
 	old.apply(t, 3, "alice", join(shop, keeper("db", "backup: {secret: b, to: "+t.TempDir()+"}"),
 		podSpec{name: "leased", args: serve, more: "  onLoss: failover\n"}.String()))
-	old.must(t, 3, "--as", "bob", "scale", "web", "3")
+	old.must(t, 3, "--author", "bob", "scale", "web", "3")
 	old.awaitRev(t, 2, "deployment/web", "2")
 	old.awaitReady(t, 2, "leased")
 	old.awaitReady(t, 2, "db")

@@ -239,7 +239,7 @@ func TestRebootWithoutAnyOtherMachine(t *testing.T) {
 		t.Errorf("it answers %q", got)
 	}
 	// It accepts changes, and says that no other machine has them.
-	a := c.ask(t, 2, "", "--as", "alice", "run", "hermits-friend", "--image", helloImage)
+	a := c.ask(t, 2, "", "--author", "alice", "run", "hermits-friend", "--image", helloImage)
 	if a.code != 0 {
 		t.Fatal(a)
 	}

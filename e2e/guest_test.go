@@ -49,7 +49,7 @@ func (c *cluster) guest(t *testing.T) *guest {
 	g := &guest{c: c, name: lab.Name(guestNumber), data: filepath.Join(dir, "data"), socket: client.LabSocket(labName, guestNumber)}
 	g.flags = []string{
 		"--data=" + g.data, "--listen-socket=" + g.socket, "--scope=" + c.lab.Namespace(guestNumber),
-		"--containerd=" + c.containerd(t), "--machine-id=guest", "--wireguard=false", // as the lab's machines
+		"--containerd=" + c.containerd(t), "--machine-id=guest",
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -114,7 +114,10 @@ func (c *cluster) containerd(t *testing.T) string {
 
 // with adds the guest's flags to a command of the daemon. Flags in args take precedence.
 func (g *guest) with(args ...string) []string {
-	all := append([]string{args[0], "--name=" + g.name}, g.flags...)
+	all := append([]string{args[0]}, g.flags...)
+	if args[0] != "leave" {
+		all = append(all, "--name="+g.name, "--wireguard=false") // as the lab's machines
+	}
 	return append(all, args[1:]...)
 }
 

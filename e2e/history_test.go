@@ -30,7 +30,7 @@ func TestRollbackBringsTheExactOldSpecBack(t *testing.T) {
 			t.Errorf("revision 1 differs from what was applied in %v, as m%d has it", d, n)
 		}
 	}
-	says(t, c.must(t, 3, "--as", "carol", "rollback", "back"), "pod/back changed (revision 3)")
+	says(t, c.must(t, 3, "--author", "carol", "rollback", "back"), "pod/back changed (revision 3)")
 	c.awaitRev(t, 3, "back", "3")
 	if d := differences(old, c.specOf(t, 3, "back")); len(d) > 0 {
 		t.Errorf("after the rollback the spec differs from the old one in %v", d)
@@ -122,7 +122,7 @@ func TestRollbackUndeletes(t *testing.T) {
 	c.apply(t, 1, "alice", podSpec{name: "undead", args: serve, memory: "32Mi"}.String())
 	before := c.awaitReady(t, 1, "undead")
 	old := c.specOf(t, 1, "undead")
-	c.must(t, 2, "--as", "bob", "delete", "undead")
+	c.must(t, 2, "--author", "bob", "delete", "undead")
 	c.awaitGone(t, 3, "undead")
 	if alive(before.number("containers.app.pid")) {
 		t.Error("a deleted pod still runs")
@@ -143,11 +143,11 @@ func TestHistoryNamesTheAuthors(t *testing.T) {
 	c.apply(t, 1, "alice", pod.String())
 	c.awaitReady(t, 1, "storied")
 	pod.image = helloAgain
-	if a := c.ask(t, 3, pod.String(), "--as", "bob", "apply", "-f", "-", "-m", "newer image"); a.code != 0 {
+	if a := c.ask(t, 3, pod.String(), "--author", "bob", "apply", "-f", "-", "-m", "newer image"); a.code != 0 {
 		t.Fatal(a)
 	}
 	c.awaitRev(t, 2, "storied", "2")
-	c.must(t, 2, "--as", "carol", "delete", "storied")
+	c.must(t, 2, "--author", "carol", "delete", "storied")
 	c.awaitGone(t, 2, "storied")
 	for n := 1; n <= machines; n++ {
 		says(t, c.must(t, n, "history", "storied", "--diff"), "user:carol", "user:bob", "newer image",
@@ -165,7 +165,7 @@ func TestHistoryNamesTheAuthors(t *testing.T) {
 	if got := c.must(t, 1, "history", "--not-by", "loop:*"); strings.Contains(got, "loop:") || !strings.Contains(got, "user:alice") {
 		t.Errorf("--not-by loop:* lists\n%s", got)
 	}
-	refuses(t, c.ask(t, 1, "", "--as", "not a name", "delete", "storied"), `author "not a name"`)
+	refuses(t, c.ask(t, 1, "", "--author", "not a name", "delete", "storied"), `author "not a name"`)
 }
 
 // Every machine shows the events of all machines.

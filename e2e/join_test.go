@@ -90,8 +90,8 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	says(t, c.must(t, 3, "exec", "native", "--", "/bin/hello", "--get", settler.url(t)), "hello from settler")
 
 	// After its removal, the machine's pods are gone, and it can't return as it is.
-	refuses(t, c.ask(t, 2, "", "--as", "bob", "machine", "remove", g.name, "--reason", strings.Repeat("x", 600)), "the limit is 512")
-	c.must(t, 2, "--as", "alice", "machine", "remove", g.name, "--reason", "its disk died")
+	refuses(t, c.ask(t, 2, "", "--author", "bob", "machine", "remove", g.name, "--reason", strings.Repeat("x", 600)), "the limit is 512")
+	c.must(t, 2, "--author", "alice", "machine", "remove", g.name, "--reason", "its disk died")
 	history := c.must(t, 2, "history", "machine/"+g.name)
 	says(t, history, "user:alice", "removed from the cluster: its disk died")
 	if strings.Contains(history, "user:bob") {

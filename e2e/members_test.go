@@ -235,14 +235,14 @@ func managerIsDemoted(t *testing.T, c *cluster, dir string) {
 	c.awaitReady(t, 2, "robot")
 
 	before := c.processes(t)
-	says(t, c.ask(t, 2, "", "--as", "alice", "machine", "demote", "m3").String(), "machine/m3 demoted", "pod/robot", "all secrets")
+	says(t, c.ask(t, 2, "", "--author", "alice", "machine", "demote", "m3").String(), "machine/m3 demoted", "pod/robot", "all secrets")
 	awaitDemoted(t, c, 3, "alice")
 	refuses(t, c.ask(t, 3, "", "delete", "pod/client"), "m3 is a member")
 
 	// The first machine demotes itself, once its root key is gone.
 	check(t, os.Remove(rootKey))
 	until(t, "m2 votes", func() bool { return c.machineInfo(t, 1, "m2").GetVoter() })
-	c.must(t, 1, "--as", "bob", "machine", "demote", "m1")
+	c.must(t, 1, "--author", "bob", "machine", "demote", "m1")
 	awaitDemoted(t, c, 1, "bob")
 	refuses(t, c.ask(t, 2, "", "machine", "demote", "m2"), "last manager")
 

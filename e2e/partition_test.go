@@ -41,7 +41,7 @@ func TestPartitionedMinorityStartsNothingAndLosesNothing(t *testing.T) {
 	// A write in the minority stays there until the partition heals, and is then merged.
 	a := c.apply(t, 1, "alice", podSpec{name: "written", args: serve, more: "  labels: {by: minority}\n"}.String())
 	says(t, a.err, "on this machine's disk only")
-	b := c.ask(t, 2, "", "--as", "bob", "machine", "label", "m3", "by=majority")
+	b := c.ask(t, 2, "", "--author", "bob", "machine", "label", "m3", "by=majority")
 	if b.code != 0 {
 		t.Fatal(b)
 	}

@@ -128,7 +128,7 @@ func (c *cluster) podViews(t *testing.T) {
 }
 
 func (c *cluster) podOperates(t *testing.T) {
-	says(t, c.inside(t, "writer", shopConfig, "--as mallory apply -f -").String(), "exit code 0")
+	says(t, c.inside(t, "writer", shopConfig, "--author mallory apply -f -").String(), "exit code 0")
 	history := c.must(t, 1, "history", "config/shop/settings", "--by", "user:*")
 	says(t, history, "pod/shop/writer")
 	if strings.Contains(history, "mallory") {

@@ -33,11 +33,14 @@ const withoutLevels = "b16180a"
 // withoutUpdates is the last release without automatic updates and CDI devices.
 const withoutUpdates = "3c434b5"
 
+// withoutForks is the last release without forks, revisions of projects and short leases. It is below the floor.
+const withoutForks = "f1e8d1b"
+
 // applySample creates an object of each kind, and a Compose project.
 func (c *cluster) applySample(t *testing.T) {
 	t.Helper()
 	image := filepath.Join(t.TempDir(), "sample.tar")
-	c.must(t, 1, "demo-image", filepath.Join(c.dir, "hello"), "--ref", "localhost/sample:1", "--out", image)
+	check(t, built.command(t.Context(), "demo-image", filepath.Join(c.dir, "hello"), "--ref", "localhost/sample:1", "--out", image))
 	c.must(t, 1, "image", "load", "-f", image)
 	c.must(t, 1, "apply", "-f", frozen+"/sample/objects.yaml")
 	c.must(t, 1, "apply", "-f", frozen+"/sample/blog/compose.yaml")
@@ -95,6 +98,12 @@ func TestReleasedMachineBoots(t *testing.T) {
 
 			c.checkReleasedUpdates(t)
 			c.checkReleasedDevices(t)
+			if filepath.Base(release) == withoutForks {
+				return
+			}
+
+			c.checkReleasedKeptData(t)
+			c.checkReleasedProject(t)
 		})
 	}
 }

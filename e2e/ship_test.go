@@ -258,7 +258,6 @@ func (c *cluster) deployInAMixedCluster(t *testing.T) {
 	until(t, "m4 has the revisions and their outcomes", func() bool {
 		return regexp.MustCompile(`(?s)5 \*.*works.*undone`).MatchString(today.must(t, 4, "history", "project/tiny"))
 	})
-	refuses(t, today.ask(t, 1, "", "rollback", "project/tiny"), "too old")
 	today.must(t, 1, "delete", "project/tiny")
 	c.awaitGone(t, 1, "deployment/tiny/web")
 }

@@ -17,6 +17,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/compat"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/release"
 	"starling.dev/starling/release/releasetest"
 )
@@ -93,7 +94,7 @@ func previousProgram(t *testing.T) string {
 }
 
 // Five machines of the latest release are upgraded while requests go to a site and a service. No request fails, and
-// no container restarts, also when a version is broken. The release's program gives all commands, until the cluster gets
+// no container restarts and no data moves, also when a version is broken. The release's program gives all commands, until the cluster gets
 // its first user, who begins another upgrade.
 func TestUpgradeUnderLoad(t *testing.T) {
 	takeCores(t)
@@ -114,11 +115,12 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	c.must(t, 1, "machine", "label", "m4", "at=m4")
 	c.apply(t, 1, "alice", join(shop, podSpec{name: "client", args: serve, require: "at: m4", grace: "30s", more: "  onLoss: failover\n"}.String()))
 	c.applySample(t)
+	c.applyProjectsWithData(t)
 	targets := map[string]target{
 		"service": {c.awaitReady(t, 1, "client").client(), "http://[" + c.awaitReady(t, 1, "deployment/web").status("address") + "]:8080/"},
 		"site":    {clientAt(func(f func() error) error { return c.lab.Within(5, f) }, netip.AddrPortFrom(c.lab.Address(1), 80)), "http://shop.example.com/"},
 	}
-	before := c.processes(t)
+	before, placesBefore := c.processes(t), c.placesOfData(t)
 	for name, to := range targets {
 		until(t, "the "+name+" answers", func() bool {
 			_, err := get(to.client, to.url)
@@ -150,29 +152,39 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	}
 	c.awaitSample(t)
 	c.addFirstUser(t).upgrades(t, releaseOf(t, key, "dev", readFile(t, built.peer)))
-	if after := c.processes(t); len(before) != 10 || !maps.Equal(before, after) {
+	c.deployProjectsWithDataAgain(t)
+	if after := c.processes(t); len(before) != 14 || !maps.Equal(before, after) {
 		t.Errorf("the containers were %v, and are %v", before, after)
+	}
+	for volume, was := range placesBefore {
+		if is := c.placesOfData(t)[volume]; is != was {
+			t.Errorf("the data of %s was in %s, and is in %s", volume, was, is)
+		}
 	}
 }
 
-// While one machine runs a release that would ignore a field or a rank, the upgraded machine refuses them.
-func TestAnOlderMachineHoldsBackNewFeatures(t *testing.T) {
+// In a cluster that is two releases behind, today's program neither passes its trial nor runs on a new machine. Both name the step.
+func TestAPeerBelowTheFloorStopsUpgradesAndJoins(t *testing.T) {
+	const step = "first upgrade all machines to " + features.FloorRelease
 	older := filepath.Join(t.TempDir(), "peer")
-	check(t, compat.Build(t.Context(), "..", withoutLevels, older))
-	c, dir := newLab(t, older, 2)
+	check(t, compat.Build(t.Context(), "..", withoutForks, older))
+	c, dir := newLab(t, older, machines)
 	c.peer = older
 	c.boot(t)
+	c.peer = built.peer
+
 	public, key := releasetest.Keys(t)
 	writeFile(t, filepath.Join(dir, "2/data/release.pub"), []byte(public.String()))
-	c.must(t, 2, "upgrade", releaseOf(t, key, "dev", readFile(t, built.peer)), "--only=m2", "--check=1s")
+	today := releaseOf(t, key, "dev", readFile(t, built.peer))
+	refuses(t, c.ask(t, 2, "", "upgrade", today, "--only=m2", "--check=1s"), "m2 failed to run dev", "runs "+withoutForks, step)
 
-	c.peer = built.peer
-	until(t, "m2 reaches m1", func() bool { return !strings.Contains(c.must(t, 2, "machine", "ls"), "silent") })
-	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
-	refuses(t, c.ask(t, 2, aliased, "apply", "-f", "-"), "is too old for spec.network.alias")
-	refuses(t, c.ask(t, 2, "", "invite", "--member"), "m1 is too old for a cluster with members")
-	refuses(t, c.ask(t, 2, "", "machine", "demote", "m1"), "m1 is too old for a cluster with members")
-	refuses(t, c.ask(t, 1, "", "invite", "--member"), "the peer is too old")
+	g := c.guest(t)
+	if a := g.join(t, c.invite(t, 1)); a.code != 0 {
+		t.Fatal(a)
+	}
+	for range 2 { // also after a restart
+		refusesWith(t, 6, g.run(t, g.with("up")...), "runs "+withoutForks, step)
+	}
 }
 
 // addFirstUser turns users on, and waits until all machines have that. It returns the user's laptop.

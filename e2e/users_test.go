@@ -206,7 +206,7 @@ func operatorWorks(t *testing.T, alice, bob *laptop) {
 	bob.works(t, strings.Repeat("x", secret.MaxValue), "secret set shop/large file")
 	bob.works(t, "", "delete secret/shop/large")
 
-	refuses(t, bob.run(t, "", "--as alice restart pod/shop/web"), "--as")
+	refuses(t, bob.run(t, "", "--author alice restart pod/shop/web"), "--author")
 	says(t, bob.c.apply(t, 1, "alice", shopPod("web", "args: [y]")).out, "changed")
 	alice.works(t, "", "history pod/shop/web", "user:root@m1", "user:bob")
 	bob.works(t, "", "rollback pod/shop/web")

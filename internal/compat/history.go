@@ -9,7 +9,7 @@ import (
 )
 
 // Latest is the commit of the latest frozen release.
-const Latest = "f1e8d1b"
+const Latest = "e797e36"
 
 // Checkout writes the files of a commit of the repository at root into the existing directory dir.
 func Checkout(ctx context.Context, root, commit, dir string) error {

@@ -35,11 +35,12 @@ func explainer() lifecycle.Explainer {
 			{Code: api.DiskFull, Means: "A disk of the machine is nearly full, so it takes no new pods."},
 			{Code: api.NoMajority, Means: "The machine reaches too few voters to start jobs and pods with onLoss: failover, " +
 				"or to replace pods of silent machines."},
+			{Code: peerTooOld, Means: "The machine's peer is older than the release before this one."},
 			{Code: api.RuntimeUnavailable, Means: "containerd does not answer. Containers go on running, but none can start or stop."},
 			{Code: upgradePaused, Means: "An upgrade is unfinished: it was paused, has failed, or has stood still for an hour. " +
 				"Unless other machines are being upgraded, it is a warning for the first of the machines that still run the old version."},
 		}),
-		Findings: unfinishedUpgrade, Cause: cause, Describe: describe,
+		Findings: versionFindings, Cause: cause, Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if of.Eval.Goal == api.TargetDrained && of.Eval.Verdict != lifecycle.Converged {
 				return "draining"

@@ -6,10 +6,14 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
-const upgradePaused = "UpgradePaused"
+const (
+	peerTooOld    = "PeerTooOld"
+	upgradePaused = "UpgradePaused"
+)
 
 // upgradePatience is how long an upgrade may be without a machine on trial.
 const upgradePatience = time.Hour
@@ -62,6 +66,20 @@ func upgradeOf(machines []*lifecycle.Object, now time.Time) (u upgradeState) {
 
 func liveMachines(s *lifecycle.Scene) []*lifecycle.Object {
 	return slices.DeleteFunc(slices.Clone(s.In(table.Name, "")), func(o *lifecycle.Object) bool { return !s.Cluster.Member(o.Key.Name).Alive })
+}
+
+// versionFindings reports a peer that is too old for the others, or else an unfinished upgrade.
+func versionFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	name := of.Object.Key.Name
+	if features.BelowFloor(of.Object) == nil || !s.Cluster.Member(name).Alive {
+		return unfinishedUpgrade(s, of)
+	}
+
+	return []finding.Finding{{
+		Code: peerTooOld, Severity: finding.Warning, Machine: name,
+		Sentence: fmt.Sprintf("the peer of %s is older than %s, so no machine can join or be upgraded further", of.Object.Key, features.FloorRelease),
+		Remedy:   finding.Run("Upgrade it one release at a time, with %s.", "peer upgrade FILE --only "+name),
+	}}
 }
 
 // unfinishedUpgrade reports a machine whose upgrade needs a person. Only the first such machine warns, so that it is one problem.

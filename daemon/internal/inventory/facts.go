@@ -36,6 +36,8 @@ type Facts struct {
 	Entrance func() Entrance
 	// CheckSync fails if the machine can't keep synchronous volumes.
 	CheckSync func() error
+	// CheckFloor fails if the machine must not report; see [Floor.Check].
+	CheckFloor func(context.Context) error
 	// Faults returns the latest faults of the container runtime and the disks.
 	Faults         func() pressure.Faults
 	RuntimeVersion func(context.Context) (string, error)
@@ -76,7 +78,11 @@ func (f *Facts) PodPrefix() netip.Prefix {
 func (f *Facts) OwnPrefix() netip.Prefix { return f.Own }
 
 // Probe returns the machine's inventory.
-func (f *Facts) Probe(context.Context) (host.MachineFacts, error) {
+func (f *Facts) Probe(ctx context.Context) (host.MachineFacts, error) {
+	if err := f.CheckFloor(ctx); err != nil {
+		return host.MachineFacts{}, err
+	}
+
 	m := host.MachineFacts{
 		CPU: f.CPU, OS: osName(), Architecture: runtime.GOARCH,
 		Version: f.Version, Level: int(replica.Level()), Upgrade: f.Upgrade(),

@@ -30,15 +30,27 @@ func loopbackSocket(t *testing.T) (fd int, addr string) {
 	return fd, fmt.Sprint("127.0.0.1:", bound.(*unix.SockaddrInet4).Port)
 }
 
-// silentAddress returns an address at which a filter drops all packets.
+// silentAddress returns an address that answers no connection: its queue is full, so the kernel drops their packets.
 func silentAddress(t *testing.T) string {
 	t.Helper()
 	fd, addr := loopbackSocket(t)
-	drop := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-	if err := unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &drop); err != nil {
+	if err := unix.Listen(fd, 0); err != nil { // the queue takes one connection
 		t.Fatal(err)
 	}
-	if err := unix.Listen(fd, 1); err != nil {
+	queued, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { queued.Close() })
+
+	// The listener becomes readable when the connection is in its queue, which may be after the dial has returned.
+	for {
+		_, err = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
+		if err != unix.EINTR {
+			break
+		}
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	return addr

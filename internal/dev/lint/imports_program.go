@@ -40,8 +40,7 @@ func daemonPartRules() []Rule {
 		}},
 		{Of: "daemon/internal/inventory", Libraries: system, Own: []string{
 			"api", "daemon/internal/pressure", "gossip", "host", "internal/machine/devices", "internal/machine/memory", "netstack/linux",
-			"oci", "peer",
-			"peer/engine", "peer/replica",
+			"kinds/features", "oci", "peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "daemon/internal/mesh", Own: []string{
 			"api", "api/v1", "crdt", "daemon/internal/admission", "daemon/internal/home", "gossip", "gossip/join", "identity",
@@ -107,7 +106,7 @@ func serverRules() []Rule {
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
-			"internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "peer",
+			"internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "kinds/features", "peer",
 		}},
 		{Of: "server/internal/oneoff", Own: []string{
 			"api", "internal/auth/access", "internal/diagnose/inspect", "internal/logs", "internal/machine/sources", "internal/spec/wire",
@@ -119,7 +118,7 @@ func serverRules() []Rule {
 			"api", "api/v1", "crdt", "internal/data/project", "internal/diagnose/alerting", "internal/diagnose/explain",
 			"internal/diagnose/finding", "internal/diagnose/observe", "internal/machine/sources", "internal/spec/fork",
 			"internal/spec/revisions", "internal/spec/wire", "kinds/pod", "kinds/selector", "kinds/service", "kinds/site", "lifecycle",
-			"peer", "peer/engine", "peer/replica",
+			"kinds/features", "peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "server/internal/secrets", Own: []string{
 			"api", "api/v1/...", "crdt", "internal/diagnose/inspect", "internal/machine/sources", "internal/spec/admit",

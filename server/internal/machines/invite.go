@@ -17,6 +17,8 @@ import (
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/peer"
 )
 
 // Invite creates a token that admits one machine, and the command to run there.
@@ -24,6 +26,9 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 	life := time.Duration(req.GetTtlMs()) * time.Millisecond
 	if life <= 0 {
 		life = time.Hour
+	}
+	if err := r.Read(ctx, func(c *peer.Core) *api.Error { return features.CheckFloor(c.Cluster(nil)) }); err != nil {
+		return nil, err
 	}
 	addresses, err := r.Addresses(ctx)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -30,7 +31,7 @@ func AddHealth(c *peer.Core, out *apiv1.HealthResponse) {
 		}
 	}
 	for _, m := range c.Members() {
-		check("connection to "+m.Name, m.Alive, "the machine is silent")
+		out.Checks["connection to "+m.Name] = checkConnection(c, m)
 	}
 	able, need := c.Quorum()
 	check("quorum", able >= need, "too few voters are reachable")
@@ -41,6 +42,22 @@ func AddHealth(c *peer.Core, out *apiv1.HealthResponse) {
 	if c.Trust().HasRanks() {
 		check(apiv1.RanksCheck, true, "")
 	}
+}
+
+// checkConnection also fails for a peer that is too old. The previous release has passed that check, so it ends the trial of this one.
+func checkConnection(c *peer.Core, m peer.MemberInfo) *apiv1.Check {
+	if !m.Alive {
+		return &apiv1.Check{Fault: "the machine is silent"}
+	}
+
+	seen, known := c.See(api.Key{Kind: "Machine", Name: m.Name})
+	if !known {
+		return &apiv1.Check{}
+	}
+	if err := features.BelowFloor(seen.Object); err != nil {
+		return &apiv1.Check{Fault: err.Message}
+	}
+	return &apiv1.Check{}
 }
 
 func checkOf(s engine.Seen) *apiv1.Check {

@@ -37,7 +37,7 @@ func TestErrorsSayWhatAndWhatToDo(t *testing.T) {
 func TestNoPeerIsSaid(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "none.sock")
 	execute(t, socket, typed{args: []string{"get"}}).wantErr(t, exit.Error, "no peer is running at "+socket+"; start one with `peer up`")
-	execute(t, socket, typed{args: []string{"get", "--lab", "2"}}).wantErr(t, exit.Error, "give one of them")
+	execute(t, socket, typed{args: []string{"get", "--socket", "/nowhere", "--lab", "2"}}).wantErr(t, exit.Error, "give one of them")
 }
 
 func TestWrongWordsAreSaid(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/cli/local"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
@@ -237,11 +239,13 @@ func (line typed) run(socket string, out, errs io.Writer) int {
 	if line.ctx == nil {
 		line.ctx = context.Background()
 	}
-	env := func(name string) string { return line.env[name] }
+	variables := map[string]string{"SUDO_USER": "alice", client.SocketEnv: socket}
+	maps.Copy(variables, line.env)
+	env := func(name string) string { return variables[name] }
 	term := &terminal.Terminal{In: line.in, Out: out, Errs: errs, Clock: terminal.Clock{Now: func() time.Time { return at }}}
 	term.Width = line.width
 	c := command.NewParts(command.Build{}, term, env, local.ThisComputer())
-	return runLine(line.ctx, c, append([]string{"--socket", socket, "--as", "alice"}, line.args...))
+	return runLine(line.ctx, c, line.args)
 }
 
 // quiet returns the parts of commands that print nothing.

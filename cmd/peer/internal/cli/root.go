@@ -46,7 +46,7 @@ func rootCommand(c *command.Parts) *cobra.Command {
 			}
 			c.Term.NamesDefault = c.Keys.Default() != ""
 			_, err := c.Conn.SocketPath()
-			return cmp.Or(err, checkNamespaceFlags(c.Keys, cmd))
+			return cmp.Or(err, refuseUnusedFlags(cmd), checkNamespaceFlags(c.Keys, cmd))
 		},
 	}
 	root.SetIn(c.Term.In)

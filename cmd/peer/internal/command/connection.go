@@ -25,7 +25,7 @@ type Connection struct {
 	env  func(string) string
 	term *terminal.Terminal // is told about hosts that don't answer
 
-	socket, Lab, On, as string
+	socket, Lab, On, author string
 	// inherited is the author of the command that has started this one, or "".
 	inherited string
 
@@ -38,7 +38,7 @@ func (c *Connection) AddFlags(root *cobra.Command) {
 	f.StringVar(&c.socket, "socket", "", "the peer's socket (default "+client.DefaultSocket+", or $"+client.SocketEnv+")")
 	f.StringVar(&c.Lab, "lab", "", "connect to machine `N` of the lab on this computer, or to NAME/N of another lab")
 	f.StringVar(&c.On, "on", "", "connect to ssh://USER@HOST, or to the context of this `NAME` (default: the current context)")
-	f.StringVar(&c.as, "as", "", "the author of changes in a cluster without users (default: your name on this computer)")
+	f.StringVar(&c.author, "author", "", "the author of changes in a cluster without users (default: your name on this computer)")
 }
 
 // SocketPath returns the socket of the peer that the flags name. It fails if they contradict each other.
@@ -142,8 +142,8 @@ func (c *Connection) replaceLogin(name, old, text string) {
 func (c *Connection) dialAsUser(ctx context.Context) (conn net.Conn, err error) {
 	credential, err := c.Credential()
 	switch {
-	case c.as != "":
-		err = errors.New("--as: the author of your changes is the user that you are logged in as; leave it out")
+	case c.author != "":
+		err = errors.New("--author: the author of your changes is the user that you are logged in as; leave it out")
 	case credential != nil:
 		conn, err = credential.Dial(ctx)
 	}
@@ -156,7 +156,7 @@ func (c *Connection) dialAsUser(ctx context.Context) (conn net.Conn, err error) 
 // Author returns the author of a change. People use sudo to work as root, so the name of the user who called
 // sudo is recorded.
 func (c *Connection) Author() string {
-	if name := cmp.Or(c.as, c.inherited); name != "" {
+	if name := cmp.Or(c.author, c.inherited); name != "" {
 		return name
 	}
 	if name := c.env("SUDO_USER"); name != "" {

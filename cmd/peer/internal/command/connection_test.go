@@ -29,8 +29,8 @@ func TestAuthor(t *testing.T) {
 	if got := c.Author(); got != "bob" {
 		t.Errorf("through sudo the author is %q, want bob", got)
 	}
-	c.as = "alice"
+	c.author = "alice"
 	if got := c.Author(); got != "alice" {
-		t.Errorf("with --as the author is %q, want alice", got)
+		t.Errorf("with --author the author is %q, want alice", got)
 	}
 }

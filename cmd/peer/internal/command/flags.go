@@ -62,6 +62,7 @@ var flagHabits = map[string]string{
 	"down --volumes": keepsVolumes,
 	"ps -f":          "write -n PROJECT for the pods of one project",
 	"--all":          "name the objects, or a file with -f",
+	"--as":           "write --author NAME for the author of a change",
 	"--dry-run":      "it can't tell its result beforehand, so nothing was done",
 	"--force":        "there is no force; `peer why OBJ` shows what blocks it, and `peer switch OBJ TARGET --skip STEP` skips that step",
 	"--grace-period": "set spec.stop.grace of the pod",

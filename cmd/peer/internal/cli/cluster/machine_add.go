@@ -20,7 +20,7 @@ func machineAddCommand(c *command.Parts) *cobra.Command {
 			"If there is no cluster yet, the first machine creates one, which becomes the current context.\n" +
 			"The user must be root, or have sudo without a password. On macOS and Windows, name the program for Linux with --release.",
 		Example: "  peer machine add root@m1 root@m2 root@m3\n  peer machine add root@192.0.2.7 --name m4 -- --memory=8Gi\n" +
-			"  peer machine add root@m5 --release starling_0.4.0_linux_arm64.tar.gz",
+			"  peer machine add root@m5 --release starling_0.5.0_linux_arm64.tar.gz",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := in.Parse(args, cmd.ArgsLenAtDash()); err != nil {
 				return err

@@ -53,7 +53,7 @@ func UpgradeCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "upgrade FILE...", Short: "Upgrade all machines to a release, one after the other; containers keep running",
 		Long:    upgradeHelp,
-		Example: "  peer upgrade starling_0.4.0_linux_amd64.tar.gz\n  peer upgrade starling_0.3.0_linux_amd64.tar.gz --only m3",
+		Example: "  peer upgrade starling_0.5.0_linux_amd64.tar.gz\n  peer upgrade starling_0.4.0_linux_amd64.tar.gz --only m3",
 		Args:    fileArg, RunE: run(u.Start),
 	}
 	finish := &cobra.Command{

@@ -43,6 +43,9 @@ func (f *labFlags) open(c *cobra.Command) (*lab.Lab, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the peer's own program: %w", err)
 	}
+	if err := f.followLabFlag(c); err != nil {
+		return nil, err
+	}
 	return lab.Open(lab.Config{
 		Name: f.name, Nodes: f.nodes, CPU: f.cpu, Memory: f.memory, Network: f.network, WireGuard: f.wireguard, Program: self,
 		Disk: f.disk, Members: f.members, Places: f.places, Delay: f.delay,
@@ -65,6 +68,19 @@ const upHelp = `Start a lab; an existing one starts with its previous state.
 In --places, a rented machine has a public address, and one in a cloud a private address that a public one maps to.
 Those of a home share a masquerading router. The first place can't be a home. Such a lab has up to 63 machines, and
 uses WireGuard.`
+
+// followLabFlag takes the lab's name from the global flag, if that is written as --lab NAME/N.
+func (f *labFlags) followLabFlag(c *cobra.Command) error {
+	name, _, named := strings.Cut(c.Flag("lab").Value.String(), "/")
+	if !named {
+		return nil
+	}
+	if c.Flags().Changed("name") && name != f.name {
+		return fmt.Errorf("--lab and --name name two labs, %s and %s; give one of them", name, f.name)
+	}
+	f.name = name
+	return nil
+}
 
 func (f *labFlags) up() *cobra.Command {
 	c := &cobra.Command{

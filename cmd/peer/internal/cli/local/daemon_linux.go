@@ -28,19 +28,27 @@ type daemonFlags struct {
 	authFile  string
 }
 
-func (f *daemonFlags) add(c *cobra.Command) {
+// addPlaces adds the flags that say where a peer keeps its things, for a command that doesn't run one.
+func (f *daemonFlags) addPlaces(c *cobra.Command) {
 	fl := c.Flags()
 	fl.StringVar(&f.cfg.Data, "data", daemon.DefaultData, "the peer's data directory")
 	fl.StringVar(&f.cfg.Socket, "listen-socket", daemon.DefaultSocket, "Unix socket that commands use")
+	fl.StringVar(&f.cfg.ContainerdSocket, "containerd", "", "containerd's socket (default: the system's, or else that of a containerd that the peer starts)")
+	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine; "+
+		"a unit that peer install did not write then needs ProtectControlGroups=no (default starling)")
+	fl.StringVar(&f.cfg.MachineID, "machine-id", "", "identity of the computer (default: /etc/machine-id)")
+	fl.StringVar(&f.level, "log", "info", "minimum level of log messages: debug, info, warn, error")
+}
+
+func (f *daemonFlags) add(c *cobra.Command) {
+	f.addPlaces(c)
+	fl := c.Flags()
 	fl.StringVar(&f.cfg.Name, "name", "", "the machine's name (default: the host's name)")
 	fl.StringVar(&f.bind, "bind", "", "address to listen on (default: all)")
 	fl.Uint16Var(&f.cfg.GossipPort, "gossip-port", 0, "UDP port of membership (default 7946)")
 	fl.Uint16Var(&f.cfg.StreamPort, "stream-port", 0, "TCP port of replication and the members' API (default 7947)")
 	fl.StringVar(&f.advertise, "advertise", "", "address that the other machines use (default: the source address of connections to them)")
-	fl.StringVar(&f.cfg.ContainerdSocket, "containerd", "", "containerd's socket (default: the system's, or else that of a containerd that the peer starts)")
 	fl.BoolVar(&f.cfg.SeparateShims, "separate-shims", false, "give each new container its own containerd shim, which takes more memory")
-	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine; "+
-		"a unit that peer install did not write then needs ProtectControlGroups=no (default starling)")
 	fl.StringSliceVar(&f.cfg.Registries, "plain-registry", nil, "registry hosts that are accessed without TLS")
 	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered, also --wireguard=false; default: on if the kernel has it)", func(s string) error {
 		on, err := strconv.ParseBool(s)
@@ -56,8 +64,6 @@ func (f *daemonFlags) add(c *cobra.Command) {
 	fl.BoolVar(&f.cfg.NoStallKill, "no-stall-kill", false,
 		"when the pods stall for lack of memory, wait for the kernel instead of killing the container furthest above its reservation")
 	fl.StringVar(&f.logBudget, "log-budget", "", "compact old results of steps when this machine's own log is larger (default 16Mi)")
-	fl.StringVar(&f.cfg.MachineID, "machine-id", "", "identity of the computer (default: /etc/machine-id)")
-	fl.StringVar(&f.level, "log", "info", "minimum level of log messages: debug, info, warn, error")
 	fl.StringVar(&f.authFile, "registry-auth", "", "copy the logins in this `FILE`, as podman login writes it, to secret/registries")
 	fl.Lookup("registry-auth").Hidden = true
 }

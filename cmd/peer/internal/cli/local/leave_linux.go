@@ -59,7 +59,7 @@ func leaveCommand(parts *command.Parts) *cobra.Command {
 			return p.erase(c, cfg)
 		},
 	}
-	f.add(c)
+	f.addPlaces(c)
 	c.Flags().BoolVarP(&agreed, "yes", "y", false, "with --purge: don't ask before erasing the only data of a volume")
 	c.Flags().BoolVar(&purges, "purge", false, "remove all data of the peer on this machine")
 	c.Flags().BoolVar(&now, "now", false, "don't wait until this machine's pods have moved, and abandon their volumes")

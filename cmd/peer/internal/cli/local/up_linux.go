@@ -58,7 +58,8 @@ func runPeer(ctx context.Context, cfg daemon.Config, registryAuth string) error 
 		}
 		return d.Run(ctx)
 	})
-	if client.Is(err, api.MachineRemoved) || errors.Is(err, daemon.ErrCloned) || errors.Is(err, linux.ErrNoIPv6) {
+	isRefused := client.Is(err, api.MachineRemoved) || errors.Is(err, daemon.ErrClusterTooOld)
+	if isRefused || errors.Is(err, daemon.ErrCloned) || errors.Is(err, linux.ErrNoIPv6) {
 		return &exit.Status{Code: exit.Unable, Err: err}
 	}
 	return err
