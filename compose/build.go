@@ -49,6 +49,9 @@ func (s *service) build(image string) {
 		s.refuse("build.context", "%s is neither a directory nor a URL", b.Context)
 	}
 	flag := func(name string, values ...string) {
+		for i, value := range values {
+			values[i] = s.vars.reveal(value) // no spec gets it
+		}
 		for _, value := range s.plain("build", values...) {
 			if value != "" {
 				b.Flags = append(b.Flags, "--"+name+"="+value)

@@ -37,7 +37,7 @@ func (s *service) markCopy() {
 
 // ownNames returns the names that a project may have by its files alone: from .env, from `name`, or from its directory.
 func (p *conversion) ownNames() (names []string) {
-	env := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Lacks: map[string][]string{}}
+	env := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}}
 	env.Outer = p.source.Environment.Resolve
 	for _, path := range defaultEnvFile(p.computer, p.dir) {
 		if err := env.Read(path, path); err == nil && env.Values[consts.ComposeProjectName] != "" {

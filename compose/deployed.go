@@ -3,92 +3,67 @@ package compose
 import (
 	"context"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/kinds/secret"
 )
 
-// followDeployed reads the services' deployed variables. A value that lacks a variable, and would lose a stored value with it, stays
-// as deployed. Services that are not selected count too, or the memory would record their variables as empty.
+// followDeployed reads the services' workloads, and puts the stored credentials into their environments. The conversion then gets the
+// values that it would get with all variables set. A value that is written as it is deployed needs none.
 func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
-	if len(p.vars.stored().names) == 0 {
+	p.deployed = map[string]api.Fields{}
+	if len(p.vars.stored.names) == 0 {
 		return nil
 	}
 
 	for service, s := range p.source.AllServices() {
-		_, isSelected := p.source.Services[service]
-		deployed, err := p.deployedEnvironment(ctx, c, s)
-		if err != nil {
+		if err := p.readDeployed(ctx, c, s); err != nil {
 			return fmt.Errorf("read the deployed variables: %w", err)
 		}
+		_, isSelected := p.source.Services[service]
 
-		for name, old := range deployed {
-			at, text := service+"."+name, value(s.Environment[name])
-			lacks := p.vars.needed(at, old, text)
-			if unusable := slices.Concat(p.vars.escapedIn(text), lacks); len(unusable) > 0 {
-				if isSelected {
-					p.note("services.%s.environment.%s stays as it was deployed, since %s is not set; set it once, or empty it with %[3]s=",
-						service, name, unusable[0])
-					p.vars.keepAll(referredTo(old))
-				}
-				s.Environment[name] = &old
-				p.vars.keepAll(lacks)
+		for name, given := range s.Environment {
+			at, old := entry{service, name}, p.deployedValue(s, name)
+			stays, err := p.staysWhole(at, value(given), old, isSelected)
+			if err != nil {
+				return err
 			}
-			p.vars.deployed[at] = old
+			if stays {
+				s.Environment[name] = &old
+			} else if given != nil && *given != old && isSelected {
+				s.Environment[name] = new(p.revealEntry(at, *given, old))
+			}
+		}
+	}
+	return p.vars.stored.failed
+}
+
+func (p *conversion) readDeployed(ctx context.Context, c Cluster, s types.ServiceConfig) error {
+	for _, kind := range []string{"Deployment", "Job"} {
+		old, err := get(ctx, c, api.Key{Kind: kind, Namespace: Namespace(p.source.Name), Name: nameOf(p.hostOf(s).Name)})
+		if old != nil || err != nil {
+			p.deployed[s.Name] = old.GetFields()
+			return err
 		}
 	}
 	return nil
 }
 
-// settleReferences chooses among the ways to refer to the secret that give a service the same value. A change would restart it, so that
-// is the deployed one, or else the one that an apply without the variables writes.
-func (p *conversion) settleReferences() {
-	inSecret := p.inSecret()
-	for service, s := range p.source.Services {
-		fields := p.Objects[p.workload(s)]
-		for name, written := range fields.Map(p.environmentPath(s)) {
-			at, path := service+"."+name, api.Child(p.environmentPath(s), name)
-			old := p.vars.deployed[at]
-			if old == written {
-				continue
-			}
-
-			if reference.MatchString(old) && p.vars.resolve(old) == value(s.Environment[name]) {
-				fields[path] = api.Str(old)
-			} else if other, ok := p.withoutVariables(p.vars.templates[at], inSecret); ok {
-				fields[path] = api.Str(other)
-			}
-		}
+// deployedValue returns a variable of a service's container in the cluster. For a service that is not deployed, it returns a reference
+// to the value that was stored under its name.
+func (p *conversion) deployedValue(s types.ServiceConfig, name string) string {
+	whole := entry{s.Name, name}.whole()
+	if p.deployed[s.Name] == nil && slices.Contains(p.vars.stored.names, whole) {
+		return referenceTo(whole)
 	}
-}
-
-// withoutVariables returns a template with references to its variables in the secret. It fails if there are none, or if the result would
-// escape a reference, or show a password or a variable that no spec shows yet.
-func (p *conversion) withoutVariables(template string, inSecret []string) (text string, ok bool) {
-	isAmbiguous, reveals := false, false
-	text, err := substitute(template, func(name string) (string, bool) {
-		value, set := p.vars.used[name]
-		_, isPlain := p.memory[name]
-		isAmbiguous = isAmbiguous || p.vars.ofIncludes[name] || len(p.vars.lacks[name]) > 0
-		if (set && !isPlain && slices.Contains(inSecret, name)) || p.vars.given[name] == referenceTo(name) {
-			return referenceTo(name), true
-		}
-		reveals = reveals || (set && !isPlain)
-		return value, set
-	})
-
-	text = p.vars.fallback.conceal(p.vars.conceal(text))
-	works := err == nil && !isAmbiguous && !reveals && !escapedReference.MatchString(text)
-	return text, works && reference.MatchString(text) && !hasPassword(reference.ReplaceAllString(text, ""))
-}
-
-// hasPassword reports whether a text contains a password, whatever the name of its variable.
-func hasPassword(text string) bool {
-	return len(pod.PlainPasswords(api.Fields{app + "env.TEXT": api.Str(text)})) > 0
+	return p.deployed[s.Name].String(api.Child(p.environmentPath(s), name))
 }
 
 // environmentPath returns the path of a service's variables in its workload.
@@ -99,59 +74,163 @@ func (p *conversion) environmentPath(s types.ServiceConfig) string {
 	return app + "env"
 }
 
-// deployedEnvironment returns the variables that a service's container has in the cluster. For a service that is not deployed, it
-// returns references to the values that were stored under its name.
-func (p *conversion) deployedEnvironment(ctx context.Context, c Cluster, s types.ServiceConfig) (map[string]string, error) {
-	for _, kind := range []string{"Deployment", "Job"} {
-		old, err := get(ctx, c, api.Key{Kind: kind, Namespace: Namespace(p.source.Name), Name: nameOf(p.hostOf(s).Name)})
-		if old != nil || err != nil {
-			return api.Fields(old.GetFields()).Map(p.environmentPath(s)), err
+// revealEntry returns a value of an environment with its stored credentials. A new one that is just a reference stays so.
+func (p *conversion) revealEntry(at entry, text, deployed string) string {
+	if deployed == "" && reference.FindString(text) == text {
+		return text
+	}
+
+	o := p.vars.origins[at]
+	revealed := p.vars.reveal(text)
+	o.isKept = revealed != text
+	p.vars.origins[at] = o
+	return revealed
+}
+
+// staysWhole reports whether a value has to stay as it is deployed: the secret has it only as a whole, and a part is not set.
+// It fails if the rest has changed.
+func (p *conversion) staysWhole(at entry, text, deployed string, isSelected bool) (bool, error) {
+	v, o := &p.vars, p.vars.origins[at]
+	unknown := v.unknown(o.Uses)
+	isWhole := slices.ContainsFunc(referredTo(deployed), func(name string) bool { return strings.Contains(name, ".") })
+	if len(unknown) == 0 || !isWhole || v.reveal(text) == v.reveal(deployed) {
+		return false, nil
+	}
+
+	path, lacks := "services."+at.service+".environment."+at.name, v.unknown(o.Lacks)
+	if !fits(v.reveal(o.Pattern), v.reveal(deployed)) {
+		if len(lacks) == 0 {
+			return false, nil
+		}
+		if isSelected {
+			return false, halfChanged(path, lacks[0])
 		}
 	}
 
-	left := map[string]string{}
-	for _, stored := range p.vars.stored().names {
-		if name, isOwn := strings.CutPrefix(stored, s.Name+"."); isOwn {
-			left[name] = referenceTo(stored)
-		}
+	for _, name := range unknown {
+		delete(v.absent, name) // or it would be stored as empty
 	}
-	return left, nil
-}
-
-// needed returns the missing variables without which the new text of SERVICE.NAME would lose a stored value.
-func (v *variables) needed(at, deployed, text string) []string {
-	if !v.loses(deployed, text) {
-		return nil
+	if isSelected {
+		p.note("%s stays as it was deployed, since %s is not set; set it once, or empty it with %[2]s= in .env",
+			path, slices.Concat(lacks, unknown)[0])
 	}
-	return v.newlyMissing(v.lacks[at])
+	delete(v.origins, at)
+	return true, nil
 }
 
-// escapedIn returns the missing variables whose references in a text follow a $, and so would not be replaced.
-func (v *variables) escapedIn(text string) (names []string) {
-	for _, m := range escapedReference.FindAllStringSubmatch(text, -1) {
-		if v.given[m[1]] == referenceTo(m[1]) {
-			names = append(names, m[1])
-		}
-	}
-	return names
+func halfChanged(whole, part string) error {
+	return fmt.Errorf("%s has changed, but its part %s is neither set nor stored; set it once, or empty it with %[2]s= in .env", whole, part)
 }
 
-// newlyMissing returns those of some missing variables that were not empty in the last apply too.
-func (v *variables) newlyMissing(names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return v.stored().memory.wasEmpty(name) })
-}
-
-func (v *variables) keepAll(names []string) {
+// unknown returns those of some variables that are not set, and whose last value is not known either.
+func (v *variables) unknown(names []string) (unknown []string) {
 	for _, name := range names {
-		v.kept[name] = true
+		_, isSet := v.used[name]
+		_, isStored := v.stored.value(name)
+		isGenerated := v.given[name] == referenceTo(name)
+		if (!isSet && !isStored && !isGenerated) || (v.kept[name] && v.stored.isAmbiguous(name)) {
+			unknown = append(unknown, name)
+		}
+	}
+	return unknown
+}
+
+// pattern returns a text with the values of its variables, and a hole for each unknown one.
+func (v *variables) pattern(text string, values map[string]string) string {
+	pattern, _ := substitute(text, func(name string) (string, bool) { // it has worked with the values
+		if len(v.unknown([]string{name})) > 0 {
+			return envfile.Hole, true
+		}
+		value, set := values[name]
+		return value, set
+	})
+	return pattern
+}
+
+// fits reports whether a pattern becomes a text if its holes are filled.
+func fits(pattern, text string) bool {
+	matches, _ := regexp.MatchString(`(?s)^`+strings.ReplaceAll(regexp.QuoteMeta(pattern), envfile.Hole, ".*")+`$`, text)
+	return matches
+}
+
+// asDeployed gives words the stored credentials that they refer to, if the service's workload shows them in clear text already.
+func (s *service) asDeployed(words []string) []string {
+	words = slices.Clone(words)
+	for i, word := range words {
+		if !reference.MatchString(word) {
+			continue
+		}
+
+		revealed := s.vars.reveal(word)
+		quoted := api.Str(revealed)
+		shows := func(field string) bool { return strings.Contains(field, quoted) }
+		if slices.ContainsFunc(slices.Collect(maps.Values(s.deployed[s.in.Name])), shows) {
+			words[i] = revealed
+		}
+	}
+	return words
+}
+
+// settleReferences chooses among the ways to write a value of an environment. A change would restart the service, so that is the
+// deployed one if it gives the same value. Else it is one that refers to its credentials.
+func (p *conversion) settleReferences() {
+	for service, s := range p.source.Services {
+		fields := p.Objects[p.workload(s)]
+		for name, written := range fields.Map(p.environmentPath(s)) {
+			at, path := entry{service, name}, api.Child(p.environmentPath(s), name)
+			o, old, text := p.vars.origins[at], p.deployedValue(s, name), value(s.Environment[name])
+			if old == written {
+				continue
+			}
+
+			sealed, canSeal := p.withReferences(o.template)
+			switch {
+			case (reference.MatchString(old) || o.isKept) && p.afterApply(old) == text:
+				fields[path] = api.Str(old)
+			case canSeal:
+				fields[path] = api.Str(sealed)
+			case o.isKept && !reference.MatchString(text):
+				p.store(at.whole(), text)
+				fields[path] = api.Str(referenceTo(at.whole()))
+			}
+		}
 	}
 }
 
-// loses reports whether a new text lacks a stored value that the deployed one refers to.
-func (v *variables) loses(deployed, text string) bool {
-	return slices.ContainsFunc(reference.FindAllString(deployed, -1), func(ref string) bool {
-		return !strings.Contains(text, ref) && !strings.Contains(text, v.resolve(ref))
+// afterApply replaces the references in a text with the values that they have once the project is applied.
+func (p *conversion) afterApply(text string) string {
+	written := p.Objects[secret.Key(p.Namespace, variablesSecret)].Map(secret.Values)
+	return reference.ReplaceAllStringFunc(text, func(ref string) string {
+		if value, changes := written[referredTo(ref)[0]]; changes {
+			return value
+		}
+		return p.vars.reveal(ref)
 	})
+}
+
+// withReferences returns a template with references to its credentials. It fails if there are none, or if the result would
+// escape a reference, or show a password or a variable that no spec shows yet.
+func (p *conversion) withReferences(template string) (text string, ok bool) {
+	written := p.Objects[secret.Key(p.Namespace, variablesSecret)].Map(secret.Values)
+	works := true
+	text, err := substitute(template, func(name string) (string, bool) {
+		value, set := p.vars.used[name]
+		_, isPlain := p.memory.plain[name]
+		isGenerated := p.vars.given[name] == referenceTo(name)
+		switch {
+		case p.vars.varies[name] || (set && p.vars.absent[name]):
+			works = false
+		case isGenerated || (set && !isPlain && (value == referenceTo(name) || written[name] == p.vars.reveal(value))):
+			return referenceTo(name), true
+		case set && !isPlain:
+			works = false
+		}
+		return value, set
+	})
+
+	text = p.vars.fallback.conceal(p.vars.conceal(text))
+	works = works && err == nil && !escapedReference.MatchString(text)
+	return text, works && reference.MatchString(text) && !hasPassword(reference.ReplaceAllString(text, ""))
 }
 
 // referredTo returns the names of the stored values that a text refers to.
@@ -160,15 +239,4 @@ func referredTo(text string) (names []string) {
 		names = append(names, m[1])
 	}
 	return names
-}
-
-// resolve replaces the references to the variables that are set with their values.
-func (v *variables) resolve(text string) string {
-	return reference.ReplaceAllStringFunc(text, func(ref string) string {
-		name := referredTo(ref)[0]
-		if v.used[name] == "" || v.ofIncludes[name] {
-			return ref
-		}
-		return v.used[name]
-	})
 }

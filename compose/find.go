@@ -40,9 +40,10 @@ func (o Options) In(dir string) (Options, error) {
 	}
 
 	own := p.envFiles(o, dir)
-	variables, err := p.readVariables(exported, own)
-	if err != nil { // Read reports it, and the .env beside a mere Dockerfile may have another format
-		variables = exported
+	variables := exported
+	r, err := p.readVariables(exported, own)
+	if err == nil { // else Read reports it, and the .env beside a mere Dockerfile may have another format
+		variables = exported.Clone().Merge(r.Values)
 	}
 
 	o.Files = namedFiles(variables, dir)

@@ -74,7 +74,7 @@ func (s *service) ownVariables(h types.ServiceHook) map[string]string {
 	own := h.Environment.ToMapping()
 	maps.DeleteFunc(own, func(name, text string) bool {
 		inherited := s.in.Environment[name]
-		return inherited != nil && *inherited == text
+		return inherited != nil && (*inherited == text || s.vars.reveal(*inherited) == s.vars.reveal(text))
 	})
 	return own
 }

@@ -205,16 +205,13 @@ func (c *inspection) include(settings map[string]any, dir string, variables type
 	if len(envFiles) == 0 {
 		envFiles = defaultEnvFile(c.computer, home)
 	}
-	outer := variables
-	variables, err := c.readVariables(outer, envFiles)
+	r, err := c.readVariables(variables, envFiles)
 	if err != nil {
 		return err
 	}
-	for name := range variables {
-		if _, inherited := outer[name]; !inherited {
-			c.vars.ofIncludes[name] = true
-		}
-	}
+	c.markRead(envFiles)
+	c.addLines(r, envFiles, variables)
+	variables = variables.Clone().Merge(r.Values)
 
 	for _, path := range files {
 		if err := c.referenced(path, home, variables); err != nil {

@@ -1,10 +1,12 @@
 package compose
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"strconv"
@@ -14,9 +16,11 @@ import (
 	"github.com/compose-spec/compose-go/v2/loader"
 	loaderpaths "github.com/compose-spec/compose-go/v2/paths"
 	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/spec/textfile"
 )
 
 // maxServices is the maximum number of services in a project.
@@ -30,11 +34,17 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		return err
 	}
 
-	name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName])
-	if name != "" {
-		details.Environment[consts.ComposeProjectName] = name
+	name, err := p.projectName(o, details)
+	if err != nil {
+		return err
 	}
-	p.vars.stored = p.vars.storedIn(ctx, o.Cluster, details.Environment)
+	if p.vars.stored, err = readStore(ctx, o.Cluster, name); err != nil {
+		return fmt.Errorf("read the stored variables: %w", err)
+	}
+	if err := p.readOuter(p.envFiles(o, p.dir)); err != nil {
+		return err
+	}
+	details.Environment = p.vars.outer
 
 	profiles := o.Profiles
 	if len(profiles) == 0 {
@@ -49,11 +59,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		l.Profiles, l.SkipResolveEnvironment, l.SkipResolveLabels = profiles, true, true
 		l.ResolvePaths = false // until markSources has seen them
 
-		if name != "" {
-			l.SetProjectName(name, true)
-		} else {
-			l.SetProjectName(loader.NormalizeProjectName(filepath.Base(details.WorkingDir)), false)
-		}
+		l.SetProjectName(name, name != "")
 		if p.computer.IsPasted() {
 			confine(l)
 		}
@@ -88,7 +94,32 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	return cmp.Or(restoreDependencies(p.source, dependencies), p.readServiceFiles())
 }
 
-// details reads the variables and the files that the options name.
+// projectName returns the name that the loader would choose, or "". The stored variables are found by it, and so can't be a part of it.
+func (p *conversion) projectName(o Options, details types.ConfigDetails) (string, error) {
+	if name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName]); name != "" {
+		return name, nil
+	}
+
+	var top struct{ Name string }
+	for _, file := range details.ConfigFiles {
+		documents := yaml.NewDecoder(bytes.NewReader(file.Content))
+		for documents.Decode(&top) == nil { // the last name counts, and the loader reports faults
+		}
+	}
+	name, err := substitute(top.Name, func(name string) (string, bool) {
+		if value, set := details.Environment[name]; set || hasOperator(top.Name, name, "-+") {
+			return value, set
+		}
+		value := p.vars.supply(name, hasOperator(top.Name, name, "?"))
+		return value, value != ""
+	})
+	if err != nil {
+		return "", fmt.Errorf("name: %w", err)
+	}
+	return cmp.Or(loader.NormalizeProjectName(name), loader.NormalizeProjectName(filepath.Base(details.WorkingDir))), nil
+}
+
+// details reads the files that the options name, and their variables without the stored ones.
 func (p *conversion) details(o Options) (details types.ConfigDetails, err error) {
 	if len(o.Files) == 0 {
 		return details, errors.New("name a Compose file")
@@ -103,10 +134,12 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 		details.Environment["PWD"], _ = p.computer.Abs(".")
 	}
 
-	details.Environment, err = p.readVariables(details.Environment, p.envFiles(o, p.dir))
+	p.vars.shell = details.Environment
+	r, err := p.readVariables(p.vars.shell, p.envFiles(o, p.dir))
 	if err != nil {
 		return details, err
 	}
+	details.Environment = p.vars.shell.Clone().Merge(r.Values)
 
 	p.lines = settingLines{}
 	check := inspection{conversion: p, seen: map[string]bool{}}
@@ -147,22 +180,80 @@ func (p *conversion) shown(path string) string {
 	return path
 }
 
-// readVariables returns the outer variables, and those of the files that they lack.
-func (p *conversion) readVariables(outer types.Mapping, files []string) (types.Mapping, error) {
-	r := envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer.Resolve, Lacks: map[string][]string{}}
+// readVariables reads env files that get no stored variables.
+func (p *conversion) readVariables(outer types.Mapping, files []string) (*envfile.Reader, error) {
+	r := p.envReader(outer.Resolve)
+	return r, p.readAll(r, files)
+}
+
+func (p *conversion) envReader(outer func(string) (string, bool)) *envfile.Reader {
+	return &envfile.Reader{Open: p.computer.Open, Values: map[string]string{}, Outer: outer, Origins: map[string]envfile.Origin{}}
+}
+
+func (p *conversion) readAll(r *envfile.Reader, files []string) error {
 	for _, path := range files {
 		if err := r.Read(path, p.shown(path)); err != nil {
-			return nil, err
+			return err
 		}
 	}
+	return nil
+}
 
-	for name, lacks := range r.Lacks {
-		if _, overridden := outer[name]; !overridden {
-			p.vars.lacks[name] = lacks
+// markRead records that env files give variables to the Compose files.
+func (p *conversion) markRead(files []string) {
+	for _, path := range files {
+		p.vars.read[p.envName(path)] = true
+	}
+}
+
+// envName returns the name of an env file that is the same on each computer with the project, and from each directory.
+func (p *conversion) envName(path string) string {
+	path, _ = p.computer.Abs(path) // it has been read
+	if name, err := filepath.Rel(p.dir, path); err == nil {
+		path = name
+	}
+	return filepath.ToSlash(path)
+}
+
+// addLines records the variables that a reader has got from some files.
+func (p *conversion) addLines(r *envfile.Reader, files []string, outer types.Mapping) {
+	for _, path := range files {
+		for name, from := range r.Origins {
+			if _, hidden := outer[name]; !hidden && from.File == p.shown(path) {
+				from.File = p.envName(path)
+				p.vars.lines[name] = line{from, r.Values[name]}
+			}
 		}
 	}
 	p.Notes = append(p.Notes, r.Warnings...)
-	return outer.Clone().Merge(r.Values), nil
+}
+
+// readOuter reads the project's env files. Their lines get the stored values of the variables that they lack.
+func (p *conversion) readOuter(files []string) error {
+	v := &p.vars
+	v.dropBlanks()
+	p.markRead(files)
+
+	r := p.envReader(v.shell.Resolve)
+	r.Fallback = func(name string, hasDefault bool) (string, bool) {
+		if _, emptied := r.Values[name]; emptied {
+			return "", false
+		}
+		return v.recall(name, hasDefault)
+	}
+	v.outer = v.shell
+	if err := p.readAll(r, files); err != nil {
+		return err
+	}
+
+	for name := range r.Values { // an earlier line may have named it
+		delete(v.used, name)
+		delete(v.kept, name)
+		delete(v.absent, name)
+	}
+	p.addLines(r, files, nil)
+	v.outer = v.shell.Clone().Merge(r.Values)
+	return nil
 }
 
 // readServiceFiles adds the content of env_file and label_file to the selected services.
@@ -175,9 +266,11 @@ func (p *conversion) readServiceFiles() (err error) {
 		if p.computer.IsPasted() && len(s.LabelFiles) > 0 {
 			return fmt.Errorf("services.%s.label_file: %w", name, computer.NotPasted("the file of labels"))
 		}
-		if _, err := p.readVariables(nil, s.LabelFiles); err != nil {
+		labels, err := p.readVariables(nil, s.LabelFiles)
+		if err != nil {
 			return fmt.Errorf("services.%s.label_file: %w", name, err)
 		}
+		p.Notes = append(p.Notes, labels.Warnings...)
 		p.source.Services[name] = s
 	}
 
@@ -189,15 +282,15 @@ func (p *conversion) readServiceFiles() (err error) {
 
 // environmentOf returns the variables of a service, and those of its files that it lacks.
 func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEquals, error) {
-	own := s.Environment.Resolve(p.source.Environment.Resolve)
-	p.vars.passOn(s.Name, own, p.source.Environment)
-	r := envfile.Reader{Open: p.computer.Open, Values: own.ToMapping(), Fallback: p.vars.recall, Lacks: map[string][]string{}}
-	r.Outer = func(name string) (string, bool) {
-		if text, ok := p.outerVariable(name); ok {
-			return text, true
+	own := s.Environment
+	p.vars.passOn(s.Name, own)
+	r := p.envReader(func(name string) (string, bool) {
+		if text, ok := p.vars.outer[name]; ok {
+			return p.vars.use(name, text), true
 		}
 		return value(own[name]), own[name] != nil
-	}
+	})
+	r.Values, r.Fallback = own.ToMapping(), p.vars.recall
 
 	for _, f := range s.EnvFiles {
 		read := r.Read
@@ -207,6 +300,10 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 			return nil, fmt.Errorf("%q is not a format; write raw, or leave it out", f.Format)
 		}
 
+		r.Open = p.computer.Open
+		if !f.Required {
+			r.Open = p.openOptional
+		}
 		err := read(f.Path, p.shown(f.Path))
 		if !bool(f.Required) && errors.Is(err, computer.ErrNotPasted) {
 			place{p, "services." + s.Name}.omit("env_file", "%v", err)
@@ -220,13 +317,38 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 		}
 	}
 
-	for name, lacks := range r.Lacks {
+	for name, from := range r.Origins {
 		if _, isOwn := own[name]; !isOwn {
-			p.vars.lacks[s.Name+"."+name] = lacks
+			p.vars.origins[entry{s.Name, name}] = origin{Origin: from}
+			for _, lacking := range from.Lacks {
+				p.vars.absent[lacking], p.vars.unset[lacking] = true, true
+			}
 		}
 	}
 	p.Notes = append(p.Notes, r.Warnings...)
 	return types.Mapping(r.Values).ToMappingWithEquals().OverrideBy(own), nil
+}
+
+// openOptional opens an env_file that is not required, and stores its text. If it is absent, the stored text counts.
+func (p *conversion) openOptional(path string) (io.ReadCloser, error) {
+	key := fileKey(p.envName(path))
+	f, err := p.computer.Open(path)
+	if err != nil {
+		text, isStored := p.vars.stored.settings()[key]
+		if !isStored || !(errors.Is(err, fs.ErrNotExist) || errors.Is(err, computer.ErrNotPasted)) {
+			return nil, err
+		}
+		p.note("%s is absent, so its variables keep their stored values; an empty file removes them", p.shown(path))
+		return io.NopCloser(strings.NewReader(text)), nil
+	}
+	defer f.Close()
+
+	data, err := textfile.Read(p.shown(path), f, envfile.MaxSize)
+	if err != nil {
+		return nil, err
+	}
+	p.vars.settings[key], _ = textfile.DecodeUnchecked(path, data) // the reader reports the fault
+	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
 // withoutValues removes the line that the loader quotes when it can't parse the .env of an included file, or a file of

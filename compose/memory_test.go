@@ -53,7 +53,7 @@ func TestAnEnvFileUsesARememberedVariableLast(t *testing.T) {
 	first := cluster{}
 	first.apply(t, "a: {image: a, env_file: default.env}", "HOST=old")
 	p, _ := first.plan(t, "a: {image: a, env_file: default.env}", Options{Cluster: first})
-	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "the default in the files replaces its stored value") {
+	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "HOST changes") {
 		t.Errorf("the notes are %s", notes)
 	}
 
@@ -72,27 +72,25 @@ func TestAnEnvFileUsesARememberedVariableLast(t *testing.T) {
 	}
 }
 
-func TestAnAddedServiceRefersToNoValueThatTheSecretLacks(t *testing.T) {
+func TestAnAddedServiceGetsAStoredPart(t *testing.T) {
 	const service = `{image: a, environment: {V_TOKEN: "Bearer ${STRIPE}"}}`
 	c := cluster{}
-	c.apply(t, "a: "+service, "STRIPE=a-very-long-token")
+	want := c.apply(t, "a: "+service, "STRIPE=a-very-long-token")
 	c.apply(t, "a: "+service+", b: "+service)
-	if text := fmt.Sprint(c); strings.Contains(text, referenceTo("STRIPE")) {
-		t.Errorf("the cluster has %s", text)
+	if got := c.variable("b", "V_TOKEN"); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestALargeVariableDisplacesNoSmallOne(t *testing.T) {
+func TestALargeVariableIsStoredOutsideOfTheInventory(t *testing.T) {
 	const services = `a: {image: a, environment: {A: "${BUNDLE}", V: "${HOST}"}}`
-	c, variables := cluster{}, []string{"BUNDLE=" + strings.Repeat("x", maxRemembered), "HOST=a.test"}
-	p, _ := c.plan(t, services, Options{Cluster: c, Environment: variables})
-	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "BUNDLE is too large") {
-		t.Errorf("the notes are %s", notes)
+	c, large := cluster{}, strings.Repeat("x", maxRemembered)
+	c.apply(t, services, "BUNDLE="+large, "HOST=a.test")
+	if got := c.apply(t, services); got != "a.test" || c.variable("a", "A") != large {
+		t.Errorf("got %q and %d bytes, want a.test and %d", got, len(c.variable("a", "A")), len(large))
 	}
-
-	c.apply(t, services, variables...)
-	if got := c.apply(t, services); got != "a.test" {
-		t.Errorf("got %q, want a.test", got)
+	if size := len(fmt.Sprint(c[config.Key("p", inventory)])); size > maxRemembered {
+		t.Errorf("the inventory has %d bytes", size)
 	}
 }
 
@@ -137,7 +135,7 @@ func TestAServiceThatIsLeftOutBringsNoEmptiedVariableBack(t *testing.T) {
 	const services = `a: {image: a, environment: {V: "${MAIL_TOKEN}"}}, j: {image: j, profiles: [jobs], environment: {V: "${MAIL_TOKEN}%s"}}`
 	c := cluster{}
 	c.apply(t, fmt.Sprintf(services, ""), "COMPOSE_PROFILES=jobs", "MAIL_TOKEN=a-very-long-token")
-	c.apply(t, fmt.Sprintf(services, ""), "MAIL_TOKEN=")
+	c.mustDeploy(t, "services: {"+fmt.Sprintf(services, "")+"}", withEnv("MAIL_TOKEN="))
 	for range 2 {
 		if got := c.apply(t, fmt.Sprintf(services, "${NEW}")); got != "" {
 			t.Errorf("got %q, want an empty value", got)

@@ -288,11 +288,11 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 		}
 	case d.Environment != "" && (secret.Is(key) || confidential(d.Environment)):
 		key, f.single = secret.Key(s.Namespace, variablesSecret), d.Environment
-		s.store(d.Environment, s.source.Environment[d.Environment])
+		s.storeMounted(d.Environment)
 	default:
 		if d.Environment != "" {
 			var set bool
-			d.Content, set = s.variable(d.Environment)
+			d.Content, set = s.vars.lookUp(d.Environment)
 			if !set {
 				s.note("%s is not set, and so is empty; set it in .env", d.Environment)
 			}

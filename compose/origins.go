@@ -8,15 +8,19 @@ import (
 	"github.com/compose-spec/compose-go/v2/interpolation"
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/internal/spec/envfile"
 )
 
 // origin describes the substitution of one text.
 type origin struct {
+	envfile.Origin
+	// template is the text, if it stands in a Compose file.
 	template string
-	// lacks has its variables that are empty because they are not set.
-	lacks []string
 	// secret is one of its variables that has a secret value, or "".
 	secret string
+	// isKept means that the value has a stored credential.
+	isKept bool
 }
 
 // originMark stands between a value of a service's environment and the index of its origin, until the loader has merged the files.
@@ -30,8 +34,8 @@ func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tre
 		if text == v.last.template {
 			return text, nil
 		}
-		v.origins = append(v.origins, v.last)
-		return text + originMark + strconv.Itoa(len(v.origins)-1), nil
+		v.marked = append(v.marked, v.last)
+		return text + originMark + strconv.Itoa(len(v.marked)-1), nil
 	}
 
 	inCommand := func(text string) (any, error) {
@@ -58,14 +62,39 @@ func (v *variables) takeMarks(project *types.Project) {
 			}
 
 			text, index, _ := strings.Cut(value(given), originMark)
-			if i, err := strconv.Atoi(index); err == nil && i >= 0 && i < len(v.origins) {
-				at := service + "." + name
-				s.Environment[name], v.lacks[at] = &text, v.origins[i].lacks
-				v.templates[at] = v.origins[i].template
-				if rest, isEntry := strings.CutPrefix(v.templates[at], name+"="); isEntry && !strings.HasPrefix(text, name+"=") {
-					v.templates[at] = rest
-				}
+			i, err := strconv.Atoi(index)
+			if err != nil || i < 0 || i >= len(v.marked) {
+				continue
 			}
+
+			o := v.marked[i]
+			if !strings.HasPrefix(text, name+"=") { // an entry of a list begins with its name
+				o.template = strings.TrimPrefix(o.template, name+"=")
+				o.Pattern = strings.TrimPrefix(o.Pattern, name+"=")
+			}
+			s.Environment[name] = &text
+			v.origins[entry{service, name}] = o
 		}
+	}
+}
+
+// passOn gives the variables that a service passes on under their own names their values and origins.
+func (v *variables) passOn(service string, env types.MappingWithEquals) {
+	for name, given := range env {
+		at := entry{service, name}
+		_, isBuilt := v.origins[at]
+		text, set := v.outer[name]
+		if isBuilt || (given != nil && (!set || text != *given)) {
+			continue
+		}
+
+		o := origin{template: "${" + name + "}", Origin: envfile.Origin{Uses: []string{name}}}
+		if text, set := v.lookUp(name); set {
+			env[name] = &text
+		} else {
+			v.absent[name] = true
+			o.Lacks, o.Pattern = o.Uses, envfile.Hole
+		}
+		v.origins[at] = o
 	}
 }

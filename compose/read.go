@@ -37,7 +37,7 @@ type Options struct {
 	// containers get the digests of the project's builds, in place.
 	Beside []api.Spec
 	// Cluster has the stored values of the variables that are not set. Optional.
-	Cluster Cluster
+	Cluster Store
 	// Ask returns the value of a variable that has none, and no stored one. If it is nil, the variable is empty.
 	Ask func(name string) (string, error)
 	// Build builds an image and gives it to the cluster. It returns the reference for specs. If it is nil, images have to exist.
@@ -59,7 +59,7 @@ type Project struct {
 
 	adoption Adoption
 	unbuilt  []string // images with a build that did not run
-	memory   memory
+	memory   memory   // of the variables, for the inventory
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -184,6 +184,7 @@ type conversion struct {
 	namesItself bool
 	// hasCluster means that the deployed objects are known.
 	hasCluster bool
+	deployed   map[string]api.Fields // the workloads in the cluster, by service
 	builds     []Build
 	// takingOver means that images and external volumes are about to come from Docker.
 	takingOver bool
@@ -247,12 +248,11 @@ func (p *conversion) convert(without []string) error {
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)
 	}
-	p.storeUsed()
 	p.remember()
 	if p.hasCluster {
 		p.settleReferences()
-		p.remember() // a deployed text that stays may show more variables
 	}
+	p.keepGenerated()
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
 	}
@@ -266,7 +266,7 @@ func (p *conversion) convert(without []string) error {
 		}
 		p.Objects[key] = fields
 	}
-	return cmp.Or(p.vars.failed, errors.Join(p.errs...))
+	return cmp.Or(p.vars.failed, p.vars.stored.failed, errors.Join(p.errs...))
 }
 
 func (p *conversion) key(kind, name string) api.Key {

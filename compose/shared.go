@@ -125,8 +125,15 @@ func resolved(from computer.Access, path string) string {
 
 // missing returns the variables that are empty because they are not set. Secrets don't count: see refuseMissingSecrets.
 func (v *variables) missing() []string {
-	names := slices.Concat(slices.Collect(maps.Values(v.lacks))...)
-	names = slices.AppendSeq(names, maps.Keys(v.unset))
+	names := slices.Collect(maps.Keys(v.unset))
+	for _, o := range v.origins {
+		names = append(names, o.Lacks...)
+	}
+	for name, l := range v.lines {
+		if _, exported := v.shell[name]; !exported {
+			names = append(names, l.Lacks...)
+		}
+	}
 	return unique(slices.DeleteFunc(names, confidential))
 }
 

@@ -34,7 +34,7 @@ func (p *conversion) markPassedSecrets() {
 	for _, s := range p.source.Services {
 		for name, value := range s.Environment {
 			if value == nil && confidential(name) {
-				s.Environment[name] = new(p.vars.supply(name))
+				s.Environment[name] = new(p.vars.supply(name, false))
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (s *service) labels() {
 	}
 
 	for key, value := range all {
-		s.plain("labels."+key, value)
+		s.checkPlain("labels."+key, value)
 	}
 	maps.DeleteFunc(all, isOfCaddyBlock) // those of own.labels have their imports and variables replaced
 	for key, value := range own.labels {
@@ -120,10 +120,10 @@ func (s *service) site(name string, tls bool) api.Fields {
 		return site
 	}
 
-	email, isSet := s.variable(emailVariable)
+	email, isSet := s.vars.lookUp(emailVariable)
 	if !isSet && s.proxies.email != "" {
 		email = s.proxies.email
-		s.note("certificates come from Let's Encrypt with the proxy's address, %s; %s= orders none", email, emailVariable)
+		s.note("certificates come from Let's Encrypt with the proxy's address, %s; %s= in .env orders none", email, emailVariable)
 	}
 	if email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)

@@ -20,7 +20,7 @@ import (
 )
 
 // variablesSecret is the name of the secret with the project's passwords.
-const variablesSecret = "variables"
+const variablesSecret = secret.Variables
 
 // minReplaced is the length from which a password is also replaced inside longer values, such as URLs. A shorter one,
 // such as postgres, may mean something else there.
@@ -41,32 +41,40 @@ func confidential(name string) bool {
 
 func referenceTo(name string) string { return "${secret/" + variablesSecret + ":" + name + "}" }
 
-// variables replaces ${NAME} while the files are loaded.
+// variables replaces ${NAME} while the files are loaded. A variable has the value of the shell, or else that of an env file, or else
+// its stored one: see recall. A stored credential is a reference until it is known where it goes.
 type variables struct {
 	project *Project
 	ask     func(string) (string, error)
-	stored  func() storedVariables
-	failed  error             // of ask or stored
-	given   map[string]string // for variables without a value: an answer, or a reference to a generated or stored value
-	kept    map[string]bool   // the variables without a value that get their stored one
-	used    map[string]string // the values of the other variables that the files name
-	// last is the origin of the text that was substituted last, and origins has those that originMark refers to.
-	last    origin
-	origins []origin
-	// lacks has the variables that are not set, and so are missing from a value: by the name of a variable of .env, or by SERVICE.NAME
-	// for a service's environment.
-	lacks map[string][]string
-	// templates has the texts of the services' environments as the files write them, and deployed has them as the cluster has them.
-	// The keys are SERVICE.NAME.
-	templates, deployed map[string]string
-	// defaulted holds the variables that are not set, and have a default.
-	defaulted map[string]bool
+	stored  *store
+	failed  error
+
+	// shell holds the exported variables, and outer also those of the project's env files.
+	shell, outer types.Mapping
+	// blank holds the variables that the shell has emptied. They are not in shell, since they have a stored value.
+	blank map[string]bool
+	// lines has the variables of the env files of the project and of those that it includes, and read the names of these files.
+	lines map[string]line
+	read  map[string]bool
+
+	used   map[string]string // the values of the variables that the files name
+	kept   map[string]bool   // those of them that have their stored value
+	absent map[string]bool   // the variables that had no value at some place
+	varies map[string]bool   // those that have several values, since included projects have their own
+	given  map[string]string // for variables without a value: an answer, or a reference to a generated value
 	// unset holds the variables that are empty because they are not set, if they are meant as variables.
 	unset map[string]bool
+	// settings has the new entries for store.settings that are no values of variables.
+	settings map[string]string
+
+	// last is the origin of the text that was substituted last, and marked has those that originMark refers to.
+	last   origin
+	marked []origin
+	// origins describes the values in the services' environments.
+	origins map[entry]origin
+
 	// marksSecrets gives a reference to every confidential variable without a value, so that its uses can be found.
 	marksSecrets bool
-	// ofIncludes holds the variables that are set for some included file.
-	ofIncludes map[string]bool
 	// secretSet holds the values of variables that are named like secrets, except those of fallback.
 	secretSet
 	// fallback holds those whose names only pod.IsSecretName knows, such as DB_PWD. They replace only text that would
@@ -78,11 +86,24 @@ type variables struct {
 	expanded int    // bytes that variables have inserted
 }
 
+// line is a variable of an env file.
+type line struct {
+	envfile.Origin
+	value string
+}
+
+// entry names a value in a service's environment.
+type entry struct{ service, name string }
+
+// whole returns the name under which the secret holds the entry's value, if it is secret as a whole.
+func (e entry) whole() string { return e.service + "." + e.name }
+
 func newVariables(project *Project, home string) variables {
 	return variables{
-		project: project, home: home, absolute: map[string]bool{}, lacks: map[string][]string{},
-		templates: map[string]string{}, defaulted: map[string]bool{}, deployed: map[string]string{}, unset: map[string]bool{},
-		given: map[string]string{}, kept: map[string]bool{}, used: map[string]string{}, ofIncludes: map[string]bool{},
+		project: project, home: home, stored: &store{}, absolute: map[string]bool{},
+		blank: map[string]bool{}, lines: map[string]line{}, read: map[string]bool{},
+		used: map[string]string{}, kept: map[string]bool{}, absent: map[string]bool{}, varies: map[string]bool{},
+		given: map[string]string{}, unset: map[string]bool{}, settings: map[string]string{}, origins: map[entry]origin{},
 		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
 }
@@ -117,55 +138,105 @@ func substitute(text string, lookUp template.Mapping) (string, error) {
 
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
 	v.last = origin{template: text}
+	values := map[string]string{}
 	out, err := substitute(text, func(name string) (string, bool) {
-		value, ok := lookUp(name)
+		value, ok := v.valueIn(text, name, lookUp)
+		v.last.Uses = append(v.last.Uses, name)
 		v.expanded += len(value)
 		if v.expanded > envfile.MaxExpanded {
 			v.failed = fmt.Errorf("the variables expand to more than %d MiB; mount large values as files", envfile.MaxExpanded>>20)
 			return "", true
 		}
-
-		if lacks := v.newlyMissing(v.lacks[name]); len(lacks) > 0 && v.survives(name) {
-			v.keepAll(lacks)
-			return v.keep(name), true
-		}
-		v.last.lacks = append(v.last.lacks, v.lacks[name]...)
-
 		if ok {
-			v.used[name] = value
+			values[name] = value
 		}
-		if value != "" && confidential(name) {
-			v.remember(name, value)
-			v.last.secret = name
-		}
-		if ok {
-			return value, true
-		}
-		if regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`).MatchString(text) {
-			v.useDefault(name)
-			return "", false
-		}
-		// The parser also evaluates the B of ${A:-${B}} if A has a value.
-		marked, failed := template.SubstituteWithOptions(text, func(other string) (string, bool) {
-			if other == name {
-				return "\x00", true
-			}
-			return lookUp(other)
-		}, template.WithoutLogging)
-		if failed == nil && !strings.Contains(marked, "\x00") {
-			return "", false
-		}
-		value = v.supply(name)
-		if _, answered := v.used[name]; value == "" && !answered && isMeantAsVariable(name, text) {
-			v.last.lacks = append(v.last.lacks, name)
-			v.unset[name] = true
-		}
-		return value, value != ""
+		return value, ok
 	})
+	if err := cmp.Or(v.failed, v.stored.failed, err); err != nil {
+		return "", err
+	}
+
+	v.last.Pattern = v.pattern(text, values)
 	if source := absoluteSource(out, v.home); source != "" && !strings.Contains(text, "PWD") {
 		v.absolute[source] = true
 	}
-	return out, cmp.Or(v.failed, err)
+	return out, nil
+}
+
+// valueIn returns the value of a variable that a text names.
+func (v *variables) valueIn(text, name string, lookUp template.Mapping) (string, bool) {
+	if value, set := lookUp(name); set {
+		value = v.use(name, value)
+		if value != "" && confidential(name) && !reference.MatchString(value) {
+			v.remember(name, value)
+			v.last.secret = name
+		}
+		return value, true
+	}
+	if !matters(text, name, lookUp) {
+		return "", false
+	}
+
+	hasDefault := hasOperator(text, name, "-+")
+	if value, kept := v.recall(name, hasDefault); kept {
+		return value, true
+	}
+	if hasDefault {
+		return "", false
+	}
+
+	value := v.supply(name, hasOperator(text, name, "?"))
+	if _, answered := v.used[name]; !answered && (value != "" || isMeantAsVariable(name, text)) {
+		v.absent[name] = true
+	}
+	if value == "" && v.absent[name] {
+		v.last.Lacks = append(v.last.Lacks, name)
+		v.unset[name] = true
+	}
+	return value, value != ""
+}
+
+// hasOperator reports whether a text names a variable with one of some operators, as in ${NAME:-default}.
+func hasOperator(text, name, operators string) bool {
+	for _, operator := range operators {
+		if strings.Contains(text, "{"+name+string(operator)) || strings.Contains(text, "{"+name+":"+string(operator)) {
+			return true
+		}
+	}
+	return false
+}
+
+// matters reports whether a text depends on a variable that is not set. The parser also evaluates the B of ${A:-${B}} if A has a value.
+func matters(text, name string, lookUp template.Mapping) bool {
+	marked, err := substitute(text, func(other string) (string, bool) {
+		if other == name {
+			return envfile.Hole, true
+		}
+		return lookUp(other)
+	})
+	return err != nil || strings.Contains(marked, envfile.Hole) || hasOperator(text, name, "+")
+}
+
+// use records that the files name a variable which is set, and so those that its line names. It returns the value to insert.
+func (v *variables) use(name, value string) string {
+	if old, met := v.used[name]; met {
+		if v.kept[name] {
+			return old
+		}
+		v.varies[name] = v.varies[name] || old != value
+		return value
+	}
+
+	v.used[name] = value
+	if _, exported := v.shell[name]; exported {
+		return value
+	}
+	for _, part := range v.lines[name].Uses {
+		if text, set := v.outer[part]; set && part != name {
+			v.use(part, text)
+		}
+	}
+	return v.complete(name, value)
 }
 
 // isMeantAsVariable reports whether a name in a text is unlikely to be the part of a password after a $.
@@ -197,24 +268,28 @@ func (v *variables) collect(project *types.Project) {
 	}
 }
 
-// supply returns the value for a variable that has none.
-func (v *variables) supply(name string) string {
-	switch _, known := v.given[name]; {
-	case known || v.failed != nil:
-	case secretName().MatchString(name), v.marksSecrets && confidential(name):
+// supply returns the value for a variable that has none, and no stored one. A required one is never generated.
+func (v *variables) supply(name string, isRequired bool) string {
+	isGenerated := (secretName().MatchString(name) && !isRequired) || (v.marksSecrets && confidential(name))
+	value, known := v.given[name]
+
+	switch {
+	case value == referenceTo(name) && !isGenerated: // for another place, which does not require it
+		return ""
+	case known || v.failed != nil || v.stored.failed != nil:
+	case isGenerated:
 		v.given[name] = referenceTo(name)
 		if other, set := v.secrets[name]; set {
 			delete(v.secrets, name)
 			v.remember(name, other)
 		}
-	case v.survives(name):
-		v.given[name] = v.keep(name)
-	case v.failed != nil: // the cluster has not answered
 	case v.ask != nil:
 		v.given[name], v.failed = v.ask(name)
 		v.used[name] = v.given[name]
-		v.project.note("set %s in .env, so that you aren't asked again", name)
-	default:
+		if v.given[name] != "" && confidential(name) {
+			v.remember(name, v.given[name])
+		}
+	case !isRequired:
 		v.given[name] = ""
 		v.project.note("%s is not set, and so is empty; set it in .env", name)
 	}
@@ -271,15 +346,21 @@ func (p *conversion) store(name, value string) {
 		p.passwords()[api.Child(secret.Values, name)] = api.Str(value)
 		return
 	}
-	if p.vars.kept[name] {
+	if slices.Contains(p.vars.stored.names, name) {
 		return
 	}
 	p.passwords()[api.Child(secret.Generate, name)] = api.Int(32)
-	if slices.Contains(p.vars.stored().names, name) {
-		p.note("%s is not set, and keeps its stored value", name)
-		return
-	}
 	p.note("%s is not set, so it is generated once; see `peer secret reveal %s/%s %[1]s`", name, p.Namespace, variablesSecret)
+}
+
+// escapedIn returns the generated variables whose references in a text follow a $, and so would not be replaced.
+func (v *variables) escapedIn(text string) (names []string) {
+	for _, m := range escapedReference.FindAllStringSubmatch(text, -1) {
+		if v.given[m[1]] == referenceTo(m[1]) {
+			names = append(names, m[1])
+		}
+	}
+	return names
 }
 
 // environment converts the container's variables. Passwords go into the project's secret.
@@ -290,7 +371,7 @@ func (s *service) environment() {
 			continue
 		}
 		if missing := s.vars.escapedIn(*value); len(missing) > 0 {
-			s.note("%s.environment.%s is wrong, since a generated or stored value can't follow a $; set %s in .env", s.path, name, missing[0])
+			s.note("%s.environment.%s is wrong, since a generated value can't follow a $; set %s in .env", s.path, name, missing[0])
 		}
 
 		text := s.vars.conceal(*value)
@@ -321,8 +402,13 @@ func (s *service) environment() {
 	}
 }
 
-// plain checks the words of a setting that can't refer to a secret.
+// plain returns the words of a setting that can't refer to a secret.
 func (s *service) plain(field string, words ...string) []string {
+	return s.checkPlain(field, s.asDeployed(words)...)
+}
+
+// checkPlain refuses the references in the words of a setting, and notes their secrets.
+func (s *service) checkPlain(field string, words ...string) []string {
 	text := strings.Join(words, " ")
 	if m := reference.FindStringSubmatch(text); m != nil {
 		s.refuse(field, "%s is not set, and a generated or stored value works only in `environment`; set it in .env", m[1])

@@ -27,6 +27,9 @@ const Inventory = "compose-objects"
 // InventoryVariables is its field that describes the variables of the last apply, for a later one that lacks them.
 const InventoryVariables = "spec.values.variables"
 
+// InventorySources is its field that says where these variables came from.
+const InventorySources = "spec.values.sources"
+
 // Key returns the key of a config.
 func Key(namespace, name string) api.Key {
 	return api.Key{Kind: table.Name, Namespace: namespace, Name: name}

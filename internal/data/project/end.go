@@ -110,8 +110,9 @@ func (p Part) isInventory() bool { return p.Key == config.Key(p.Key.Namespace, c
 
 // undoVariables returns the edits that restore the inventories' variables, so that later deploys don't bring the failed values back.
 func (r Revision) undoVariables() (edits []peer.Edit) {
+	paths := []string{config.InventoryVariables, config.InventorySources}
 	for _, p := range r.Parts {
-		if !p.isInventory() || !slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return op.Path == config.InventoryVariables }) {
+		if !p.isInventory() || !slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return slices.Contains(paths, op.Path) }) {
 			continue
 		}
 		before, fault := rollback.Undo(p.Key, p.History, p.Rev)
@@ -120,10 +121,12 @@ func (r Revision) undoVariables() (edits []peer.Edit) {
 		}
 
 		edit := p.patch()
-		if list, had := before.Fields[config.InventoryVariables]; had {
-			edit.Fields[config.InventoryVariables] = list
-		} else {
-			edit.Unset = []string{config.InventoryVariables}
+		for _, path := range paths {
+			if list, had := before.Fields[path]; had {
+				edit.Fields[path] = list
+			} else {
+				edit.Unset = append(edit.Unset, path)
+			}
 		}
 		edits = append(edits, edit)
 	}

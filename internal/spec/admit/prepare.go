@@ -180,7 +180,20 @@ func (p *Prepared) seal(ctx context.Context, s Secrets, e *peer.Edit, mode Mode)
 		return err
 	}
 	p.Items = append(p.Items, items...)
+	if e.Kind == peer.EditApply && mode != Exact && e.Key.Name == secret.Variables {
+		p.noteVariables(e.Key, refs.Current, e.Fields)
+	}
 	return checkValues(e.Key, given, e.Fields)
+}
+
+// noteVariables names the variables of a Compose project that get another value. A client would have to reveal them all to know that.
+func (p *Prepared) noteVariables(key api.Key, old map[string]string, sealed api.Fields) {
+	for _, name := range sealed.Keys(secret.Values) {
+		ref := sealed.String(api.Child(secret.Values, name))
+		if old[name] != "" && old[name] != ref && name != secret.Settings {
+			p.Notes = append(p.Notes, fmt.Sprintf("%s: %s changes", key, name))
+		}
+	}
 }
 
 // checkValues lets the kinds refuse the values that were given as such, and not as references.

@@ -25,8 +25,20 @@ const (
 	MaxVariables = 256
 )
 
-// unset stands for a variable without a value while a statement is evaluated. No file contains it.
-const unset = "\x00"
+// Hole stands for a variable without a value. No file contains it.
+const Hole = "\x00"
+
+// Origin describes the line that gave a value.
+type Origin struct {
+	// File is the name of its file, and Line its text.
+	File, Line string
+	// Uses lists the variables that it names.
+	Uses []string
+	// Lacks lists those that are missing from the value. Only ${NAME} counts, since $NAME may be a part of a password.
+	Lacks []string
+	// Pattern is the value with a [Hole] for each missing variable.
+	Pattern string
+}
 
 // Reader reads files into one set of values.
 type Reader struct {
@@ -40,8 +52,8 @@ type Reader struct {
 	Fallback func(name string, hasDefault bool) (string, bool)
 	// Warnings lists the places where a value has lost a part, or gained a comment.
 	Warnings []string
-	// Lacks gets the variables that are missing from each value. Only ${NAME} counts, since $NAME may be a part of a password. It may be nil.
-	Lacks map[string][]string
+	// Origins gets the origin of each value that Read and Parse add. It may be nil.
+	Origins map[string]Origin
 
 	expanded int // bytes that variables have inserted
 }
@@ -61,7 +73,7 @@ func (r *Reader) Parse(text, name string) error {
 		if !utf8.ValidString(strings.TrimSuffix(s.text, s.comment)) {
 			return textfile.NotText(name, s.line)
 		}
-		if err := r.evaluate(s, fmt.Sprintf("%s:%d", name, s.line)); err != nil {
+		if err := r.evaluate(s, name); err != nil {
 			return err
 		}
 	}
@@ -109,7 +121,7 @@ func readText(open func(string) (io.ReadCloser, error), path, name string) (stri
 	}
 
 	text, err := textfile.DecodeUnchecked(name, data)
-	if err == nil && strings.Contains(text, unset) {
+	if err == nil && strings.Contains(text, Hole) {
 		return "", fmt.Errorf("%s is not text; write lines of the form NAME=VALUE", name)
 	}
 
@@ -141,8 +153,9 @@ func CountVariables(text string) int { return strings.Count(text, "$") - 2*strin
 // withDefault matches the beginning of a reference that says what to do if its variable is not set.
 var withDefault = regexp.MustCompile(`\$\{(\w+):?([-+?])`)
 
-// evaluate adds the value of a statement. place is its position in messages.
-func (r *Reader) evaluate(s statement, place string) error {
+// evaluate adds the value of a statement in a file.
+func (r *Reader) evaluate(s statement, file string) error {
+	place := fmt.Sprintf("%s:%d", file, s.line)
 	if s.unclosed {
 		return fmt.Errorf("%s: the quote that begins the value is not closed; close it, or put the whole value in other quotes", place)
 	}
@@ -155,14 +168,20 @@ func (r *Reader) evaluate(s statement, place string) error {
 		optional[match[1]], hasDefault[match[1]] = true, match[2] == "-"
 	}
 
+	origin := Origin{File: file, Line: strings.TrimSpace(strings.TrimSuffix(s.text, s.comment))}
 	values, err := dotenv.UnmarshalWithLookup(s.text+"\n", func(name string) (string, bool) {
 		value, ok := r.lookUp(name, hasDefault[name])
 		r.expanded += len(value)
+		origin.Uses = append(origin.Uses, name)
+		if !ok && strings.Contains(s.text, "${"+name+"}") {
+			origin.Lacks = append(origin.Lacks, name)
+		}
+
 		switch {
 		case r.expanded > MaxExpanded:
 			return "", true
 		case !ok && s.assigns && !optional[name]:
-			return unset, true
+			return Hole, true
 		}
 		return value, ok
 	})
@@ -175,10 +194,12 @@ func (r *Reader) evaluate(s statement, place string) error {
 	}
 
 	for name, value := range values {
-		r.Values[name] = strings.ReplaceAll(value, unset, "")
-		delete(r.Lacks, name)
-		if strings.Contains(value, unset) {
-			r.recordLacks(name, s.text)
+		r.Values[name] = strings.ReplaceAll(value, Hole, "")
+		if r.Origins != nil {
+			origin.Pattern = value
+			r.Origins[name] = origin
+		}
+		if strings.Contains(value, Hole) {
 			r.warn(place, name, "a $ in it names a variable that is not set; if $ is meant as text, put the value in single quotes")
 		}
 		if s.keepsComment {
@@ -190,17 +211,6 @@ func (r *Reader) evaluate(s statement, place string) error {
 		}
 	}
 	return nil
-}
-
-// withBraces matches a reference that has braces and no default.
-var withBraces = regexp.MustCompile(`\$\{(\w+)\}`)
-
-func (r *Reader) recordLacks(name, text string) {
-	for _, match := range withBraces.FindAllStringSubmatch(text, -1) {
-		if _, isSet := r.lookUp(match[1], false); !isSet && r.Lacks != nil {
-			r.Lacks[name] = append(r.Lacks[name], match[1])
-		}
-	}
 }
 
 func (r *Reader) warn(place, name, reason string) {

@@ -31,7 +31,6 @@ func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []
 
 // readProject is like readEdits, and also returns the Compose project, which may be nil.
 func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, []*apiv1.Edit, *compose.Project, error) {
-	s.compose.Cluster = c.Conn.Peer()
 	if c.Term.HasTerminal() {
 		s.compose.Ask = func(name string) (string, error) {
 			fmt.Fprintf(c.Term.Errs, "Value of %s: ", name)
@@ -129,6 +128,7 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 	}
 
 	showLoaderWarnings(c.Term.Errs)
+	from.compose.Cluster = c.Conn.Peer()
 	project, err := from.project(ctx)
 	if err == nil && project != nil {
 		c.Term.Warn(to.warnings(specs, project.Namespace))

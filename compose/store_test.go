@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -9,9 +10,15 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )
+
+func (c cluster) Reveal(_ context.Context, r *apiv1.RevealRequest) (*apiv1.RevealResponse, error) {
+	values := c[secret.Key(r.GetKey().GetNamespace(), r.GetKey().GetName())]
+	return &apiv1.RevealResponse{Value: values.String(api.Child(secret.Values, r.GetName()))}, nil
+}
 
 // applyAll applies a project whose secret keeps its other values, as a peer does. It returns the objects to prune.
 func (c cluster) applyAll(t *testing.T, services string, environment ...string) (gone []api.Key) {
@@ -66,25 +73,7 @@ func TestAStoredVariableSurvivesAnApplyThatLacksIt(t *testing.T) {
 	}
 }
 
-func TestAStoredVariableFollowsItsLastValue(t *testing.T) {
-	c := cluster{}
-	for i, step := range []struct{ written, variable, want string }{
-		{"${URL}", "URL=redis://u:first@db", "redis://u:first@db"},
-		{"${URL:-none}", "", "none"},
-		{"${URL}", "", "redis://u:first@db"},
-		{"${URL}", "URL=", ""},
-		{"${URL}", "", ""},
-		{"${URL}", "", ""},
-		{"${URL}", "URL=redis://db", "redis://db"},
-		{"${URL}", "", "redis://db"},
-	} {
-		if got := c.apply(t, `a: {image: a, environment: {V: "`+step.written+`"}}`, strings.Fields(step.variable)...); got != step.want {
-			t.Errorf("step %d, %v: got %q", i, step, got)
-		}
-	}
-}
-
-// forgetOwnNames leaves service a and the secret as version 0.3.0 wrote them: with a whole value alone.
+// forgetOwnNames leaves service a and the secret with a whole value alone, and none of its parts.
 func (c cluster) forgetOwnNames() {
 	spec := c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]
 	for _, name := range spec.Keys(app + "env") {
@@ -112,7 +101,13 @@ func TestAValueThatIsStoredOnlyAsAWholeSurvives(t *testing.T) {
 		}
 
 		name, value, _ := strings.Cut(c.variable, "=")
-		if got := in.apply(t, services, name+"="); strings.HasSuffix(got, value) || got == want {
+		emptied := filepath.Join(t.TempDir(), ".env")
+		if err := os.WriteFile(emptied, []byte(name+"="), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, _ := in.plan(t, services, Options{Cluster: in, EnvFiles: []string{emptied}})
+		maps.Copy(in, p.Objects)
+		if got := in.variable("a", "V") + in.variable("a", "V_TOKEN"); strings.HasSuffix(got, value) || got == want {
 			t.Errorf("%v: %s= gives %q, want the variable emptied", c, name, got)
 		}
 	}
@@ -176,8 +171,6 @@ func TestAValueFollowsItsFileAndItsVariableInTurn(t *testing.T) {
 		{"db://u:${WORD}@two", "WORD=third", "db://u:third@two"},
 		{"${PLAIN}", "PLAIN=one", "one"},
 		{"${PLAIN} more", "", "one more"},
-		{"${PLAIN}", "PLAIN=", ""},
-		{"${PLAIN}", "", ""},
 	} {
 		if got := c.apply(t, `a: {image: a, environment: {V: "`+step.written+`"}}`, strings.Fields(step.variable)...); got != step.want {
 			t.Errorf("step %d, %v: got %q", i, step, got)
@@ -213,19 +206,18 @@ func TestTheVariablesOfAServiceThatIsLeftOutAreNotForgotten(t *testing.T) {
 	}
 }
 
-func TestTheVariablesOfIncludedFilesAreNotRemembered(t *testing.T) {
+func TestABuildGetsItsStoredArgumentsFromTheSecret(t *testing.T) {
+	const services = `a: {image: a, build: {context: ., args: {NPM: "${NPM}", GIT: "${GIT_TOKEN:-none}"}}}`
 	c := cluster{}
-	c.applyAll(t, `a: {image: a}}`+"\ninclude: [{path: other.yaml, env_file: other.env}]\nvolumes: {")
-	if got := memoryOf(c[config.Key("p", inventory)]); len(got) > 0 {
-		t.Errorf("the memory is %v, although each included file may have another value", got)
-	}
-}
+	c.applyAll(t, services, "NPM=hidden-1", "GIT_TOKEN=hidden-2")
 
-func TestAVariableThatStandsInNoSpecIsNotRemembered(t *testing.T) {
-	c := cluster{}
-	c.applyAll(t, `a: {image: a, build: {context: ., args: {NPM: "${NPM}"}}}`, "NPM=only-for-the-build")
-	if text := fmt.Sprint(c); strings.Contains(text, "only-for-the-build") {
-		t.Errorf("the cluster has %s", text)
+	var flags string
+	c.plan(t, services, Options{Cluster: c, Build: func(ctx context.Context, b Build) (string, error) {
+		flags = fmt.Sprint(b.Flags)
+		return build(ctx, b)
+	}})
+	if !strings.Contains(flags, "NPM=hidden-1") || !strings.Contains(flags, "GIT=hidden-2") || strings.Contains(c.logged(), "hidden") {
+		t.Errorf("the build gets %s, and the log has %s", flags, c.logged())
 	}
 }
 

@@ -1,0 +1,121 @@
+package compose
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
+)
+
+// Store is a cluster that also reveals the values of secrets.
+type Store interface {
+	Cluster
+	Reveal(context.Context, *apiv1.RevealRequest) (*apiv1.RevealResponse, error)
+}
+
+// store reads the variables that earlier applies have left in the cluster. The zero value has none.
+//
+// A variable that a spec shows is in the inventory. A credential is a value of the project's secret, so that specs can refer to it.
+// Any other is among the settings, which are one value of that secret.
+type store struct {
+	memory
+	// isDeployed means that the project has an inventory.
+	isDeployed bool
+	// secret is the spec of the project's secret, and names lists its values.
+	secret api.Fields
+	names  []string
+
+	fetch    func(name string) (*apiv1.RevealResponse, error)
+	revealed map[string]string
+	hidden   map[string]string // see settings
+	failed   error
+}
+
+// Keys of the stored entries that are no variable's current value. No variable has such a name.
+func beforeKey(variable string) string { return "before " + variable } // the value that the shell has replaced
+func lineKey(variable string) string   { return "line " + variable }   // the line of an env file that builds it from others
+func fileKey(name string) string       { return "file " + name }       // the text of an env_file that may be absent
+
+func readStore(ctx context.Context, c Store, project string) (*store, error) {
+	if c == nil || project == "" {
+		return &store{}, nil
+	}
+
+	key := secret.Key(Namespace(project), variablesSecret)
+	values, err := get(ctx, c, key)
+	if err != nil {
+		return nil, err
+	}
+	list, err := get(ctx, c, config.Key(key.Namespace, inventory))
+	if err != nil {
+		return nil, err
+	}
+
+	s := &store{memory: memoryOf(list.GetFields()), isDeployed: list != nil, secret: values.GetFields(), revealed: map[string]string{}}
+	s.names = s.secret.Keys(secret.Values)
+	s.fetch = func(name string) (*apiv1.RevealResponse, error) {
+		return c.Reveal(ctx, &apiv1.RevealRequest{Key: client.KeyTo(key), Name: name})
+	}
+	return s, nil
+}
+
+// reveal returns a value of the secret. It finds none for a person who lacks the right, and so can't apply the project either.
+// The audit trail records each, so it is called only if a reference won't do.
+func (s *store) reveal(name string) (string, bool) {
+	value, done := s.revealed[name]
+	if done || s.failed != nil || !slices.Contains(s.names, name) {
+		return value, done
+	}
+
+	got, err := s.fetch(name)
+	if client.Is(err, api.Forbidden) {
+		return "", false
+	}
+	if err != nil {
+		s.failed = fmt.Errorf("read the stored value of %s: %w", name, err)
+		return "", false
+	}
+	s.revealed[name] = got.GetValue()
+	return got.GetValue(), true
+}
+
+// settings returns the entries that are neither credentials nor in the inventory. It is empty if a person has damaged them.
+func (s *store) settings() map[string]string {
+	if s.hidden == nil {
+		text, _ := s.reveal(secret.Settings)
+		s.hidden = decodeMap[string](text)
+	}
+	return s.hidden
+}
+
+// decodeMap returns the entries of a JSON object, and none for any other text.
+func decodeMap[T any](text string) map[string]T {
+	var m map[string]T
+	if json.Unmarshal([]byte(text), &m) != nil || m == nil {
+		return map[string]T{}
+	}
+	return m
+}
+
+// value returns a stored entry, or a reference to it if it is in the secret under its own name.
+func (s *store) value(name string) (string, bool) {
+	if text, found := s.plain[name]; found {
+		return text, true
+	}
+	if text, found := s.settings()[name]; found {
+		return text, true
+	}
+	if slices.Contains(s.names, name) {
+		return referenceTo(name), true
+	}
+	return "", false
+}
+
+// isAmbiguous reports whether included projects have had several values for a credential.
+func (s *store) isAmbiguous(name string) bool { return slices.Contains(s.names, name+".2") }
