@@ -183,6 +183,11 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		s.mountPasted(at, name, v)
 		return
 	}
+	if s.rootOf(name) != name {
+		s.written(source, name)
+		s.mountPart(at, name)
+		return
+	}
 	found, err := s.read(source)
 	if err != nil {
 		s.refuse("volumes", "%s can't be stored in the cluster: %v; %s", name, err, elsewhere)
@@ -211,7 +216,7 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	}
 }
 
-// written reports whether any service may write to a path of the project.
+// written reports whether any service may write to the volume of a path of the project. It reports the writes that the path won't show.
 func (s *service) written(source, name string) (written bool) {
 	for _, other := range s.source.Services {
 		for _, v := range other.Volumes {
@@ -219,8 +224,10 @@ func (s *service) written(source, name string) (written bool) {
 			if v.Type != types.VolumeTypeBind || v.ReadOnly || s.onMachine(v) {
 				continue
 			}
-			written = written || theirs == source
-			if strings.HasPrefix(source, theirs+"/") || strings.HasPrefix(theirs, source+"/") {
+
+			if s.rootOf(relativeTo(s.source.WorkingDir, theirs)) == s.rootOf(name) {
+				written = true
+			} else if strings.HasPrefix(source, theirs+"/") || strings.HasPrefix(theirs, source+"/") {
 				s.omit("volumes", "%s does not show what %s writes at %s, since that is another volume", name, other.Name, v.Target)
 			}
 		}

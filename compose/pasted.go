@@ -96,7 +96,11 @@ var contentTarget = lazy.Regexp(`[^/]\.[a-z]+/?$`)
 // mountPasted converts a relative bind mount of pasted text. A directory for data becomes an empty volume, like one that Docker
 // creates. A mount that is of no use without its content is refused.
 func (s *service) mountPasted(at, name string, v types.ServiceVolumeConfig) {
-	s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(name, name), "false"
+	if s.rootOf(name) != name {
+		s.mountPart(at, name)
+	} else {
+		s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(name, name), "false"
+	}
 
 	source := cmp.Or(v.Source, "the source of "+v.Target)
 	if !s.written(slashed(v.Source), name) || contentTarget().MatchString(v.Target) {
@@ -110,7 +114,7 @@ func (s *service) mountPasted(at, name string, v types.ServiceVolumeConfig) {
 	}
 
 	s.unread[s.out.String(at+"volume")] = v.Source
-	s.note("%s becomes %s, which gets no files from this computer", v.Source, s.key("Volume", name))
+	s.note("%s becomes %s, which gets no files from this computer", v.Source, s.key("Volume", s.rootOf(name)))
 }
 
 // keepUnread keeps the owner and mode of the directories that pasted text can't read. It fails if one was deployed with files.

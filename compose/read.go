@@ -36,7 +36,7 @@ type Options struct {
 	// Beside holds the specs that are applied together with the files. Labels may give way to a Site among them. Their
 	// containers get the digests of the project's builds, in place.
 	Beside []api.Spec
-	// Cluster has the stored values of the variables that are not set. Optional.
+	// Cluster has the stored variables, and tells where the data of mounted paths is. Optional.
 	Cluster Store
 	// Ask returns the value of a variable that has none, and no stored one. If it is nil, the variable is empty.
 	Ask func(name string) (string, error)
@@ -137,7 +137,7 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 		err = p.loadShared(ctx, o)
 	}
 	if err == nil {
-		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, o.Cluster)); err != nil {
+		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, o.Cluster), p.findRoots(ctx, o.Cluster)); err != nil {
 			return nil, err // it is no fault of the files
 		}
 		err = p.convert(o.Without)
@@ -149,6 +149,11 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 		return nil, fmt.Errorf("%s: %w%s", strings.Join(o.Files, ", "), err, p.vars.empty())
 	}
 	p.dormant, p.spared = p.objectsOf(p.source.DisabledServiceNames()), p.objectsOf(o.Without)
+	if o.Cluster != nil {
+		if err := p.keepTogether(ctx, o.Cluster); err != nil {
+			return nil, fmt.Errorf("find a machine for the services that share a path: %w", err)
+		}
+	}
 	p.Omitted, p.Notes = unique(p.Omitted), unique(p.Notes)
 	return p.Project, p.buildAll(ctx, o.Build)
 }
@@ -185,7 +190,9 @@ type conversion struct {
 	// hasCluster means that the deployed objects are known.
 	hasCluster bool
 	deployed   map[string]api.Fields // the workloads in the cluster, by service
-	builds     []Build
+	// roots maps the mounted directories that are parts of another's volume to that other one. All are relative.
+	roots  map[string]string
+	builds []Build
 	// takingOver means that images and external volumes are about to come from Docker.
 	takingOver bool
 }
@@ -208,6 +215,7 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 		trial := newConversion(p.computer)
 		trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
 		trial.separated, trial.proxies, trial.adoption = p.separated, p.proxies, p.adoption
+		trial.roots = p.roots
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
 		p.unbuilt = append(p.unbuilt, trial.unbuilt...)

@@ -13,10 +13,11 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// Store is a cluster that also reveals the values of secrets.
+// Store is a cluster that also reveals the values of secrets, and describes its machines.
 type Store interface {
 	Cluster
 	Reveal(context.Context, *apiv1.RevealRequest) (*apiv1.RevealResponse, error)
+	Machines(context.Context, *apiv1.MachinesRequest) (*apiv1.MachinesResponse, error)
 }
 
 // store reads the variables that earlier applies have left in the cluster. The zero value has none.

@@ -30,7 +30,7 @@ func pinSubpaths(cfg Config, podID string, spec host.ContainerSpec) (pins []subp
 		}
 
 		pin := subpath.Pin{
-			Volume: m.Source, Name: m.Subpath, Create: !spec.Isolation.DockerDefaults,
+			Volume: m.Source, Name: m.Subpath, Create: !spec.Isolation.DockerDefaults || !m.FromImage,
 			At: filepath.Join(pinsDir(cfg), fmt.Sprintf("%s.%s.%d", podID, spec.Name, i)),
 		}
 		pins = append(pins, pin)

@@ -11,7 +11,8 @@ import (
 var subpathFields = []api.Field{
 	{Path: "spec.containers.*.mounts.*.subpath", Type: api.TypeString, Since: features.Hosting,
 		Doc: "Mounts only this directory or file of the volume, as in app/uploads. " +
-			"A missing directory is created with the mode and owner of the volume's top; with Docker's defaults, it must exist. " +
+			"A missing directory is created with the mode and owner of the volume's top. " +
+			"With Docker's defaults it must exist, unless fromImage is false. " +
 			"The container does not start if a link on the way is absolute or leads out of the volume."},
 }
 
