@@ -11,7 +11,8 @@ import (
 func (d *Daemon) buildVolumes(context.Context) error {
 	d.volumes = &volumes.Store{
 		Dir: filepath.Join(d.cfg.Data, volumes.Dir), Known: d.placedVolumes.Known, Dial: d.mesh.DialVolume,
-		Secret: d.secrets.Values, Log: d.cfg.Logger.With("part", "volumes"),
+		Secret: d.secrets.Values, Earlier: d.secrets.Earlier, Withdrawn: d.mesh.HasWithdrawn,
+		Log: d.cfg.Logger.With("part", "volumes"),
 		Pause: func(ctx context.Context, podID string, paused bool) error {
 			return oci.Pause(ctx, d.cfg.Namespace, podID, paused)
 		},

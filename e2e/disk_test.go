@@ -118,18 +118,19 @@ func (c *cluster) awaitCopy(t *testing.T, volume string) {
 	})
 }
 
-// A database fails over when the disk of its machine is so full that the peer can't write, and when it dies.
+// A database fails over when the disk of its machine is so full that the peer can't write, and loses no row. If the disk
+// dies, it loses only the rows that are reported.
 func TestFailoverFromADiskThatTakesNoWrites(t *testing.T) {
 	c, dir := withDisks(t, 2<<30)
 	c.apply(t, 1, "alice", postgres.spec("size: 200Mi, copies: 1, every: 3s, onLoss: failover, grace: 1s"))
 	pg := c.writer(t, postgres, 1)
 	ballast := dir + "/2/data/ballast"
 
-	failOver := func(reason string, fault func()) {
+	failOver := func(reason string, fault func()) (copied int64) {
 		t.Helper()
 		c.moveTo(t, "pg-0-data", "m2")
 		pg.missing(t)
-		copied := pg.acked.Load()
+		copied = pg.acked.Load()
 		c.awaitCopy(t, "pg-0-data")
 
 		fault()
@@ -143,8 +144,7 @@ func TestFailoverFromADiskThatTakesNoWrites(t *testing.T) {
 		c.await(t, 1, "volume/pg-0-data", "failed over", func(s seen) bool {
 			return s.status("machine") != "m2" && s.step("hold").GetState() == "done"
 		})
-		pg.missing(t)
-		pg.lostAtMostAsReported(t, copied, c.ask(t, 1, "", "why", "deployment/pg").String())
+		return copied
 	}
 
 	failOver("disk is full", func() {
@@ -152,10 +152,13 @@ func TestFailoverFromADiskThatTakesNoWrites(t *testing.T) {
 		pg.missing(t) // the volume has its space already
 		c.useUpTheLog(t, 2)
 	})
+	pg.keepsAll(t, "a failover from a full disk")
+	says(t, c.must(t, 1, "why", "deployment/pg", "--details"), "which has all writes")
 	check(t, os.Remove(ballast))
 	c.awaitReady(t, 1, "machine/m2")
 
-	failOver("disk has failed", func() { check(t, c.command(t.Context(), "lab", "break", "--name", labName, "2", "disk")) })
+	copied := failOver("disk has failed", func() { check(t, c.command(t.Context(), "lab", "break", "--name", labName, "2", "disk")) })
+	pg.lostAtMostAsReported(t, copied, c.ask(t, 1, "", "why", "deployment/pg").String())
 	refuses(t, c.ask(t, 2, "", "volume", "ls"), "disk has failed")
 	if doctor := c.ask(t, 2, "", "doctor").String(); strings.Contains(doctor, "reset-quorum") {
 		t.Errorf("the others have their quorum:\n%s", doctor)

@@ -169,7 +169,7 @@ func TestFailover(t *testing.T) {
 			t.Errorf("%d rows are missing, but only %d came after the copy", n, acked-copied)
 		}
 		why := c.must(t, 1, "why", "deployment/pg")
-		says(t, why, "failed over from m2", "seconds of writes")
+		says(t, why, "warning", "failed over from m2", "seconds of writes", "peer volume accept")
 		pg.lostAtMostAsReported(t, copied, why)
 		until(t, "the old instance is killed without its peer", func() bool { return !alive(old) })
 
@@ -186,6 +186,11 @@ func TestFailover(t *testing.T) {
 		finish(t, exec.Command("cp", "-a", home.GetDir()+"/pg", single.Dir))
 		says(t, finish(t, single).String(), `kept = "t"`)
 		os.RemoveAll(single.Dir)
+
+		says(t, c.must(t, 1, "volume", "accept", "pg-0-data"), "goes on without the last writes of m2")
+		if why := c.ask(t, 1, "", "why", "deployment/pg").String(); strings.Contains(why, "may have lost writes") {
+			t.Errorf("the warning outlasts the decision:\n%s", why)
+		}
 	}
 }
 
@@ -246,4 +251,14 @@ func TestVolumeBackup(t *testing.T) {
 	c.must(t, 1, "volume", "discard", "pg-0-data", aside.GetMachine()+"/"+aside.GetName())
 	t.Setenv("RESTIC_PASSWORD", password)
 	says(t, finish(t, exec.Command("restic", "--no-cache", "-r", target+"/default.pg-0-data", "dump", "latest", "/data/pg/pg_hba.conf")).String(), "host all all all trust")
+
+	withOldPassword := func() answer {
+		return finish(t, exec.Command("restic", "--no-cache", "--no-lock", "-r", target+"/default.pg-0-data", "snapshots"))
+	}
+	c.must(t, 1, "secret", "rotate", "pg-backup", "password")
+	c.awaitSaid(t, 1, "an earlier password still opens", "why", "volume/pg-0-data", "--details")
+	refuses(t, c.ask(t, 1, "", "volume", "revoke", "pg-0-data"), "add --yes")
+	says(t, withOldPassword().out, "snapshots")
+	says(t, c.must(t, 1, "volume", "revoke", "pg-0-data", "--yes"), "only the current password")
+	says(t, withOldPassword().err, "wrong password")
 }

@@ -35,8 +35,8 @@ type VolumeCare interface {
 	Limit(context.Context, Volume) error
 	// Send brings another machine's copy up to date, and returns the newest claim.
 	Send(context.Context, Volume, Send) (Claim, error)
-	// Backup saves the data, and returns the ID of the snapshot.
-	Backup(context.Context, Volume, Backup) (snapshot string, err error)
+	// Backup saves the data. It also gives the repository a key for the secret's password, if only an earlier one opens it.
+	Backup(context.Context, Volume, Backup) (Saved, error)
 }
 
 // Volume describes a volume as the log has it.
@@ -68,6 +68,22 @@ type Claim struct {
 	Note string
 	// Sync means that the data is on a replicated device, and that the voters decide which disk may continue.
 	Sync bool `json:",omitempty"`
+	// Loss is that of the last failover that may have dropped writes, or zero. It lasts until a person chooses other data.
+	Loss Loss `json:",omitzero"`
+}
+
+// Loss describes the writes that a failover may have dropped.
+type Loss struct {
+	// Machine was the home, and keeps the data that has them. Term and Generation are those of its claim.
+	Machine          string
+	Term, Generation int64
+	// Copied is the Unix time of the copy, in seconds. The home may have written for Seconds more.
+	Copied, Seconds int64
+}
+
+// Version identifies the data that has the writes; see [Claim.Version].
+func (l Loss) Version(volumeID string) string {
+	return Claim{Machine: l.Machine, Term: l.Term, Generation: l.Generation}.Version(volumeID)
 }
 
 // Compare orders claims from old to new.
@@ -102,7 +118,7 @@ type Hold struct {
 	From string
 	// Silent is since when the old home has been silent, in a failover.
 	Silent time.Time
-	// LastCopy says that the old home sent the copy after its pods had stopped for a shutdown.
+	// LastCopy says that the old home sent the copy after its pods had stopped, so that it has all writes.
 	LastCopy bool
 	// MaxLoss is how much older than Silent the copy may be.
 	MaxLoss time.Duration
@@ -144,4 +160,16 @@ type Backup struct {
 	Keep map[string]int64
 	// Create permits creating the repository. With OpenOnly, no snapshot is made.
 	Create, OpenOnly bool
+	// Revoked has the IDs of the repository's keys to remove.
+	Revoked []string
+}
+
+// Saved is the result of [VolumeCare.Backup].
+type Saved struct {
+	// Snapshot is the ID of the backup, if one was made.
+	Snapshot string
+	// OtherKeys has the IDs of the repository's keys beside the one in use.
+	OtherKeys []string
+	// KeyFailure says why a key could not be added or removed, or is "". That prevents no backup.
+	KeyFailure string
 }

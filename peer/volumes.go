@@ -60,6 +60,8 @@ func withDeclared(w *writes, edits []Edit) ([]Edit, *api.Error) {
 		f := e.Fields.Clone()
 		delete(f, volume.FieldRequest)
 		delete(f, volume.FieldBackup)
+		delete(f, volume.FieldRevoked)
+		delete(f, volume.FieldAccepted)
 		delete(f, volume.FieldSnapshot)
 		delete(f, volume.FieldRestore)
 		if _, exists := w.c.engine.Live(crdt.Ref(e.Key)); !exists {

@@ -14,6 +14,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/volumes/mirror"
 	"starling.dev/starling/volumes/record"
 	"starling.dev/starling/volumes/restic"
@@ -31,7 +32,12 @@ func (s *Store) Repository(ctx context.Context, key api.Key, b host.Backup, use 
 		return err
 	}
 	r := restic.Repository{Name: b.Repository, Secret: secret, SecretName: b.Secret.String(), Cache: filepath.Join(s.Dir, "restic-cache")}
-	if err := r.Open(ctx, b.Create); err != nil {
+	earlier := slices.Values([]string{})
+	if s.Earlier != nil {
+		earlier = s.Earlier(ctx, key, volume.FieldBackupSecret, restic.Password)
+	}
+	r, err = r.Unlock(ctx, b.Create, earlier)
+	if err != nil {
 		return err
 	}
 	return use(r)
@@ -71,10 +77,10 @@ const sample = 2
 
 // Backup implements host.Volumes. It never deletes the backups of an earlier volume of the same name, nor those of
 // the cluster that this one was restored from.
-func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (id string, err error) {
+func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (saved host.Saved, err error) {
 	known := s.Known(ctx, v.Key)
 	if known.Live == nil {
-		return "", api.Errorf(api.NotFound, "%s is not in this machine's log", v.Key)
+		return saved, api.Errorf(api.NotFound, "%s is not in this machine's log", v.Key)
 	}
 	tags := strings.Join(known.tags(v.ID), ",")
 
@@ -82,14 +88,23 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (id st
 		n := s.name(v.Key)
 		r, err := n.read()
 		d, failed := r.Held(v.Claim.Version(v.ID))
-		if err = cmp.Or(err, failed); err != nil || b.OpenOnly {
+		if err = cmp.Or(err, failed); err != nil {
 			return err
 		}
+
+		saved.OtherKeys, err = repo.Rekey(ctx, b.Revoked)
+		if err != nil {
+			saved.KeyFailure = err.Error()
+		}
+		if b.OpenOnly {
+			return ctx.Err()
+		}
+
 		save := func(ctx context.Context, dir string, files []mirror.File) (err error) {
 			before, now := n.saved, backedUp{repo.Name, dir, mirror.StampsOf(files)}
 			byTime := !v.Live && before.repository == now.repository && before.dir == now.dir && now.stamps.Evident(before.stamps)
 			n.saved = backedUp{}
-			if id, err = repo.Backup(ctx, dir, v.Claim.Machine, tags, byTime); err == nil && !v.Live {
+			if saved.Snapshot, err = repo.Backup(ctx, dir, v.Claim.Machine, tags, byTime); err == nil && !v.Live {
 				n.saved = now
 			}
 			return err
@@ -107,7 +122,7 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (id st
 		}
 		return repo.Forget(ctx, tags, b.Keep)
 	})
-	return id, err
+	return saved, err
 }
 
 // withoutLinks calls f on a thread for which the links and devices in a directory lead nowhere. Otherwise a pod could

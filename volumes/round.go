@@ -28,8 +28,22 @@ type round struct {
 	Blank bool `json:",omitempty"`
 	// Pair makes the call a request about a synchronous volume, and no round.
 	Pair *pair.Request `json:",omitempty"`
+	// Wanted makes the call a request to the home for this round, which is the last before a failover.
+	Wanted bool `json:",omitempty"`
+	// Unrecorded means that the home could not store Number, so it will use that again if it returns.
+	Unrecorded bool `json:",omitempty"`
+	// awaitSender fails unless the sender still waits for this round. The receiver may set it.
+	awaitSender func() error
 	// untrusted means that the sender is a member, so Number and Used may be lies. The receiver sets it.
 	untrusted bool
+}
+
+// recorded returns the last number of a round that the home's disk knows.
+func (r round) recorded() int64 {
+	if r.Unrecorded {
+		return r.Number - 1
+	}
+	return r.Number
 }
 
 // Progress describes a round in progress.
@@ -107,6 +121,9 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 		return err
 	}
 	defer n.receiving.release()
+	if err := n.refuseAbandoned(round); err != nil {
+		return err
+	}
 	d, to, err := n.accept(round)
 	if err != nil {
 		return err
@@ -123,7 +140,7 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 		if now, err := r.Accept(v, round.Number, round.Purpose); err != nil || now.Name != d.Name {
 			return errors.New("the copy was put to another use meanwhile")
 		}
-		r.Complete(r.Named(d.Name), v, round.Number, round.Purpose, began)
+		r.Complete(r.Named(d.Name), v, round.recorded(), round.Purpose, began)
 		r.Named(d.Name).Blank = round.Blank
 		if journal == "" {
 			return nil
@@ -133,6 +150,16 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 		}
 		return to.Replay(k.at("journal"))
 	})
+}
+
+// refuseAbandoned fails for a round that its sender has given up, and that the network delivers after a later one. It must not pass for
+// the round of a home whose disk was restored, which gets a new copy. The caller holds receiving.
+func (n *volumeDir) refuseAbandoned(round round) error {
+	r, _ := n.read() // accept reports the error
+	if round.awaitSender == nil || !r.Find(round.Volume.ID, record.Copy).HasRound(round.Volume, round.Number) {
+		return nil
+	}
+	return round.awaitSender()
 }
 
 // accept prepares the data that a round changes.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"log/slog"
 	"net/url"
 	"os"
@@ -49,7 +50,11 @@ type Store struct {
 	Leases     host.Leases
 	// Secret returns the values of a secret.
 	Secret func(context.Context, api.Key) (map[string]string, error)
-	Log    *slog.Logger
+	// Earlier returns the values that a name has had in each secret that a field of a volume has named, the latest first. Optional.
+	Earlier func(ctx context.Context, volume api.Key, field, name string) iter.Seq[string]
+	// Withdrawn reports whether a machine is known to run, and to be silent only because it can't write. Optional.
+	Withdrawn func(ctx context.Context, machine string) bool
+	Log       *slog.Logger
 
 	synced  *SyncStore // nil without [WithSync]
 	names   sync.Map   // of *volumeDir, by key
@@ -194,6 +199,10 @@ func (s *Store) Hold(ctx context.Context, v host.Volume, h host.Hold) (c host.Cl
 			return c, err
 		}
 		h.Fenced = time.Now() // the caller has the lease
+		h.LastCopy = h.LastCopy || s.fetchLastCopy(ctx, v, h.Machine)
+		if err := ctx.Err(); err != nil { // the home may have returned meanwhile
+			return c, err
+		}
 	}
 
 	n := s.name(v.Key)

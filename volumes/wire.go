@@ -1,11 +1,13 @@
 package volumes
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -110,6 +112,9 @@ func (s *Store) Serve(ctx context.Context, from crdt.MachineID, stream *connect.
 	if err == nil && r.Pair != nil && s.synced != nil {
 		return s.synced.answer(ctx, from, *r.Pair, stream)
 	}
+	if err == nil && r.Wanted {
+		return s.sendLastCopy(ctx, r, stream)
+	}
 	if err == nil {
 		err = s.authorize(ctx, from, &r)
 	}
@@ -121,11 +126,27 @@ func (s *Store) Serve(ctx context.Context, from crdt.MachineID, stream *connect.
 	if err != nil {
 		return err
 	}
-	err = s.receive(ctx, r, func(to *mirror.Target, journal string) error {
-		in, out := bytesOf(stream)
-		return cmp.Or(stream.Send(&apiv1.Chunk{}), to.Receive(in, out, abort, journal))
+	return answerFor(s.receiveFrom(ctx, r, stream, abort))
+}
+
+// receiveFrom stores a round whose announcement has been read from a call.
+func (s *Store) receiveFrom(ctx context.Context, r round, sender chunks, abort func()) error {
+	unbuffered, out := bytesOf(sender)
+	in := bufio.NewReader(unbuffered)
+	r.awaitSender = sync.OnceValue(func() error {
+		if err := sender.Send(&apiv1.Chunk{}); err != nil {
+			return err
+		}
+		_, err := in.Peek(1)
+		return err
 	})
-	return answerFor(err)
+
+	return s.receive(ctx, r, func(to *mirror.Target, journal string) error {
+		if err := r.awaitSender(); err != nil {
+			return err
+		}
+		return to.Receive(in, out, abort, journal)
+	})
 }
 
 // answerFor returns the error of a round with the code by which the sender recognizes a full disk.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,21 +18,31 @@ import (
 
 // Backup makes a backup now.
 func (v Volume) Backup(ctx context.Context) error {
-	s, err := v.state(ctx)
-	if err != nil {
-		return err
-	}
-	if !s.Fields.Has("spec.backup.to") {
-		return fmt.Errorf("the spec of %s does not say where backups go; see `peer explain volume.spec.backup`", s.Key)
-	}
-	request := s.Fields.Int(volume.FieldBackup) + 1
-	if err := v.write(ctx, "back up", v.patch(volume.FieldBackup, api.Int(request))); err != nil {
-		return err
-	}
-	if s, err = v.await(ctx, "backup", func(s state) bool { return s.Status.Int("status.backup.request") >= request }); err == nil {
-		v.Print(fmt.Sprintf("%s saved as %s in %s\n", s.Key, s.Status.String("status.backup.snapshot"), s.Status.String("status.backup.repository")))
+	s, err := v.backUp(ctx, "back up", nil)
+	if err == nil {
+		snapshot, repository := s.Status.String("status.backup.snapshot"), s.Status.String("status.backup.repository")
+		v.Print(fmt.Sprintf("%s saved as %s in %s\n", s.Key, snapshot, repository))
 	}
 	return err
+}
+
+// backUp asks for a backup, with further fields in the same edit, and waits for it.
+func (v Volume) backUp(ctx context.Context, message string, further api.Fields) (state, error) {
+	s, err := v.state(ctx)
+	if err != nil {
+		return s, err
+	}
+	if !s.Fields.Has("spec.backup.to") {
+		return s, fmt.Errorf("the spec of %s does not say where backups go; see `peer explain volume.spec.backup`", s.Key)
+	}
+
+	request := s.Fields.Int(volume.FieldBackup) + 1
+	edit := v.patch(volume.FieldBackup, api.Int(request))
+	maps.Copy(edit.Fields, further)
+	if err := v.write(ctx, message, edit); err != nil {
+		return s, err
+	}
+	return v.await(ctx, "backup", func(s state) bool { return s.Status.Int("status.backup.request") >= request })
 }
 
 func (v Volume) backups(ctx context.Context, verify bool) ([]*apiv1.VolumeBackup, error) {

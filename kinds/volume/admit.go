@@ -19,7 +19,7 @@ func admission() lifecycle.Admission {
 			if r.Before == nil {
 				return list
 			}
-			return slices.Concat(list, shrunkVolumes(d, r), changedBackups(r), rotatedBackups(d, r))
+			return slices.Concat(list, shrunkVolumes(d, r), rotatedBackups(d, r))
 		},
 		Passwords: backupPasswords,
 		Privilege: backupToDirectory,
@@ -40,7 +40,7 @@ func backupToDirectory(_ *lifecycle.Draft, r lifecycle.Edited) string {
 // backupPasswords returns the passwords of the backups that the fields of a volume or of a pod's volumes name.
 func backupPasswords(key api.Key, f api.Fields) (list []lifecycle.Password) {
 	for path := range f { // sorted below
-		if (Is(key) && path == "spec.backup.secret") || (api.Below(path, "spec.volumes") && strings.HasSuffix(path, ".backup.secret")) {
+		if (Is(key) && path == FieldBackupSecret) || (api.Below(path, "spec.volumes") && strings.HasSuffix(path, ".backup.secret")) {
 			list = append(list, lifecycle.Password{
 				Secret: secret.Key(key.Namespace, f.String(path)), Name: BackupPassword,
 				Purpose: "for backups; keep it outside of the cluster, since they can't be read without it",
@@ -118,35 +118,6 @@ func resembles(old, renamed api.Key) bool {
 	}
 	lastWord := func(name string) string { return name[strings.LastIndex(name, "-")+1:] }
 	return lastWord(old.Name) == lastWord(renamed.Name) || strings.Contains(renamed.Name, old.Name)
-}
-
-const locksBackups = "its backups keep their first password, so with another one they can't be made or restored; " +
-	"add that with `restic key add`, or return to the first"
-
-// changedBackups warns if a repository of backups gets the password of another secret.
-func changedBackups(r lifecycle.Edited) (list []string) {
-	for _, path := range r.After.Paths() {
-		backup, ok := strings.CutSuffix(path, ".backup.secret")
-		if ok && r.Before.Has(path) && r.Before[path] != r.After[path] && r.Before[backup+".backup.to"] == r.After[backup+".backup.to"] {
-			list = append(list, fmt.Sprintf("%s: unless secret %s has the same password, %s", r.Key, r.After.String(path), locksBackups))
-		}
-	}
-	return list
-}
-
-// rotatedBackups warns if a secret's edit changes the password of backups.
-func rotatedBackups(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
-	path := api.Child(secret.Values, BackupPassword)
-	if !secret.Is(r.Key) || !r.Before.Has(path) || r.Before[path] == r.After[path] {
-		return nil
-	}
-
-	for _, v := range d.Cluster.Objects(table.Name) {
-		if !v.Deleted && Backup(v.Key, v.Fields).Secret == r.Key {
-			list = append(list, fmt.Sprintf("%s is the backup password of %s: %s", r.Key, v.Key, locksBackups))
-		}
-	}
-	return list
 }
 
 // isUnused reports whether nothing needs a volume after the change set.

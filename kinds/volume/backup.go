@@ -28,7 +28,7 @@ func Backup(key api.Key, f api.Fields) host.Backup {
 // usesSecret implements [lifecycle.Kind.Uses].
 func usesSecret(f api.Fields, source api.Key, _ func(string) bool) []string {
 	if source == Backup(source, f).Secret {
-		return []string{"its next backup uses the new values"}
+		return []string{"its backups use the new values"}
 	}
 	return nil
 }
@@ -84,27 +84,27 @@ func reportMissed(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, err
 	return nil, &lifecycle.Error{Code: api.BackupFailed, Wait: true, Message: "the backup that was due at " + due + " has not finished"}
 }
 
-// backUp makes a backup if one is due. Otherwise it only checks the credentials. A new volume gets no backup at once,
+// backUp makes a backup if one is due. Otherwise it only checks the credentials and the keys. A new volume gets no backup at once,
 // since that would hide the backup that a person is about to restore into it.
 func backUp(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r, last := codec.Decode[backupReads](in.Fields), codec.Decode[backupStatus](in.Previous).Backup
 	settings := api.Fields(r.Settings)
 
 	b, asked := Backup(in.Key, settings), r.Request != last.Request
-	b.Create = asked
+	b.Create, b.Revoked = asked, r.Revoked
 	if last.Repository != b.Repository {
 		b.Create, last = true, lastBackup{Repository: b.Repository, Opened: in.Now.UTC()}
 	}
 	due, misdated := last.due(settings), last.since().After(in.Now.Add(Late))
 	b.OpenOnly = !asked && (due.IsZero() || (due.After(in.Now) && !misdated))
 
-	snapshot, err := h.Volumes().Backup(ctx, r.volume(in), b)
+	saved, err := h.Volumes().Backup(ctx, r.volume(in), b)
 	if err != nil {
 		return nil, &lifecycle.Error{Code: api.BackupFailed, Message: err.Error()}
 	}
 	last.Request = r.Request
 	if !b.OpenOnly {
-		last.Time, last.Snapshot = in.Now, codec.Some(snapshot)
+		last.Time, last.Snapshot = in.Now, codec.Some(saved.Snapshot)
 	}
-	return codec.Encode(backupStatus{Backup: last}), nil
+	return codec.Encode(backupStatus{Backup: last, Keys: Keys{Others: saved.OtherKeys, Failure: saved.KeyFailure}}), nil
 }

@@ -29,6 +29,11 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
+			{Code: writesLost, Means: "A failover from a periodic copy may have dropped writes. The warning lasts until a person runs " +
+				"`peer volume accept`, or gives the volume other data."},
+			{Code: unprotected, Means: "The volume has neither copies nor backups. It is a notice, which raises no alert by default."},
+			{Code: otherPasswords, Means: "The repository of the backups has further keys, as after a change of the password."},
+			{Code: passwordsUnsaved, Means: "A new password could not be added to the backups, or an earlier one could not be removed."},
 			{Code: backupOfUnused, Means: "The volume has scheduled backups, and no pod mounts it. Only `why` shows that."},
 			{Code: api.BackupFailed, Means: "The last backup has failed, or has not finished an hour after its time."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
@@ -54,7 +59,7 @@ func serves(of lifecycle.Subject) bool {
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
-	list := slices.Concat(replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of))
+	list := slices.Concat(lostWrites(s, v), replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of), ofPasswords(v))
 	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of), setAside(s, o.Key))
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
@@ -77,7 +82,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	if of.Works() && s.Asked && len(s.Cluster.Users(o.Key)) == 0 {
 		list = append(list, ofUnused(o)...)
 	}
-	return list
+	return append(list, ofUnprotected(of)...)
 }
 
 // ofUnused returns the hints about a volume that nothing needs.
@@ -94,10 +99,10 @@ func ofUnused(o *lifecycle.Object) (list []finding.Finding) {
 	return list
 }
 
-// replaced reports that a volume continues from older data.
+// replaced reports that a volume continues from older data, unless [lostWrites] does.
 func replaced(o *lifecycle.Object) []finding.Finding {
 	note := Of(o).Claim.Note
-	if note == "" {
+	if _, undecided := Of(o).Loss(); note == "" || undecided {
 		return nil
 	}
 	return []finding.Finding{{
@@ -138,7 +143,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, f)
 		}
 
-		list = slices.Concat(list, staleCopies(s, v), stalled(s, v))
+		list = slices.Concat(list, lostWrites(s, Of(v.Object)), staleCopies(s, v), stalled(s, v))
 		for _, observed := range s.Observed(key) {
 			if observed.Layer == finding.Harm && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
 				observed.Severity = min(observed.Severity, finding.Warning)
@@ -150,7 +155,11 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, replaced(v.Object)...)
 		}
 		if s.Asked {
-			list = append(list, setAside(s, key)...)
+			list = slices.Concat(list, setAside(s, key), ofPasswords(Of(v.Object)))
+			for _, f := range ofUnprotected(v) {
+				f.Layer = finding.Evidence // so that the object's own notices come first
+				list = append(list, f)
+			}
 		}
 	}
 	return list

@@ -225,6 +225,8 @@ type backupReads struct {
 	Settings fields.VolumeSpecBackup
 	// Request counts the backups that people have asked for.
 	Request int64 `path:"lifecycle.backup"`
+	// Revoked are the keys of the repository that an admin wants removed.
+	Revoked []string `path:"lifecycle.revoked"`
 	backupSecret
 }
 

@@ -31,6 +31,7 @@ func TestTheStructsAgreeWithTheTable(t *testing.T) {
 	}
 
 	unlisted = append(unlisted, "status.loops.volume.failing", "status.loops.volume.drops")
+	unlisted = append(unlisted, codec.Paths[Keys]()...)
 	err := errors.Join(
 		codec.Check[spreadReads](table), codec.Check[holdReads](table), codec.Check[copyReads](table), codec.Check[sendReads](table),
 		codec.Check[catchUpReads](table), codec.Check[prefetchReads](table), codec.Check[backupReads](table),
@@ -55,9 +56,21 @@ func TestEmptyDerivedFieldsKeepTheirForm(t *testing.T) {
 
 func TestAClaimSurvivesTheLog(t *testing.T) {
 	want := host.Claim{Machine: "m1", Fence: 1, Term: 2, Generation: 3, Change: 4, Round: 5, Leased: true, Note: "from a copy", Sync: true}
+	want.Loss = host.Loss{Machine: "m-3", Term: 1, Generation: 2, Copied: 1_800_000_000, Seconds: 42}
 	published := Read(api.Key{}, "", nil, codec.Encode(claimOn("m2", want))).Claim
 	read := Read(api.Key{}, "", codec.Encode(newestClaim{claimOf(want)}), nil).Claim
 	if published != want || read != want {
 		t.Errorf("the status has %+v, and the reads %+v; want %+v", published, read, want)
+	}
+}
+
+// A peer that knows no loss reads the note whole, and both have to hash the same bytes.
+func TestEveryNoteKeepsItsBytes(t *testing.T) {
+	for _, note := range []string{
+		"", "a (loss m1 1 2 3 4)", "sync; (loss m1 1 2 3 4)", "a (loss m1 01 2 3 4)", "a (loss m1 1 2 3 4) b", " (loss ",
+	} {
+		if got := claimOf(claim{Machine: "m1", Note: note}.parse()).Note; got != note {
+			t.Errorf("%q becomes %q", note, got)
+		}
 	}
 }

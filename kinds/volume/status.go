@@ -101,6 +101,7 @@ type sendStatus struct {
 
 type backupStatus struct {
 	Backup lastBackup `path:"status.backup"`
+	Keys
 }
 
 type lastBackup struct {

@@ -25,6 +25,8 @@ const (
 	FieldDisposable = "spec.disposable"
 	FieldRequest    = "lifecycle.request"
 	FieldBackup     = "lifecycle.backup"
+
+	FieldBackupSecret = "spec.backup.secret"
 )
 
 // Kept is how long the data of a deleted volume stays on its machines.
@@ -82,7 +84,7 @@ func Fields(at string) []api.Field {
 				"A disk that hangs causes a failover only if the peer's own data is on it. A machine keeps at most 256 such volumes and copies."},
 		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
 			Doc: "The time between two updates of the copies. Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
-				"An orderly shutdown sends a last one. It has no effect with sync."},
+				"An orderly shutdown sends a last one, and so does a machine with a full disk before a failover. It has no effect with sync."},
 		{Path: at + ".onLoss", Type: api.TypeString, Enum: []string{"wait", lossFailover}, Computed: "that of the pod, or wait",
 			Doc: "What happens when the machine is silent. With failover, the volume continues from a copy, without the writes since. " +
 				"Its pods then run only while their machine reaches a majority of the voters. The copy must be younger than twice " +
@@ -110,7 +112,9 @@ func Fields(at string) []api.Field {
 		{Path: at + ".backup.to", Type: api.TypeString,
 			Doc: "Where backups go: s3://HOST/BUCKET, s3+http://HOST/BUCKET, sftp://USER@HOST/PATH, or a directory that all machines have mounted. The volume gets the restic repository NAMESPACE.NAME there."},
 		{Path: at + ".backup.secret", Type: api.TypeString,
-			Doc: "The secret with the repository's password, which is generated if it is missing. S3 also needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and SFTP needs ssh-key and known-hosts."},
+			Doc: "The secret with the repository's password, which is generated if it is missing. The volume's machine adds a new " +
+				"password to the repository, also that of another secret, and the earlier ones work until `peer volume revoke`. A repository " +
+				"takes 20. S3 also needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and SFTP needs ssh-key and known-hosts."},
 		{Path: at + ".backup.schedule", Type: api.TypeString,
 			Doc: `When backups are made, in the format of cron: "0 3 * * *". A missed one is made as soon as possible. Without a schedule, only ` + "`peer volume backup` makes them."},
 		{Path: at + ".backup.timeZone", Type: api.TypeString, Computed: "UTC",
@@ -147,6 +151,11 @@ var ownFields = []api.Field{
 		Doc: "A machine that should become the home, the version of the data for which that holds, and the data that replaces it, if any. `peer volume` writes it, and `peer apply` ignores it."},
 	{Path: FieldBackup, Type: api.TypeInt,
 		Doc: "A counter that `peer volume backup` increments. `peer apply` ignores it."},
+	{Path: FieldRevoked, Type: api.TypeStrings, Since: features.Retention,
+		Doc: "The keys that `peer volume revoke` removes from the repository of the backups. Only an admin writes it, and `peer apply` " +
+			"ignores it."},
+	{Path: FieldAccepted, Type: api.TypeString, Since: features.Retention,
+		Doc: "The version of the data whose last writes `peer volume accept` has given up. `peer apply` ignores it."},
 	{Path: FieldSnapshot, Type: api.TypeStrings, Since: features.Data,
 		Doc: "The machine, the name and the time of the data from before the change set that wrote this field. `peer apply` ignores it."},
 	{Path: FieldRestore, Type: api.TypeStrings, Since: features.Data,
@@ -175,7 +184,7 @@ var ownFields = []api.Field{
 	{Path: "status.claims.*.round", Type: api.TypeInt, Owner: loopVolume, Doc: "The last round of a move, until the new home has confirmed it."},
 	{Path: "status.claims.*.leased", Type: api.TypeBool, Owner: loopVolume, Doc: "Whether pods need the volume's lease."},
 	{Path: "status.claims.*.note", Type: api.TypeString, Owner: loopVolume,
-		Doc: "Whether the volume is synchronous, and from which data the term began, unless that was the latest."},
+		Doc: "Whether the volume is synchronous, from which data the term began, and which writes a failover may have lost."},
 	{Path: "status.backup.repository", Type: api.TypeString, Owner: loopBackup, Doc: "The repository, as restic's option --repo takes it."},
 	{Path: "status.backup.opened", Type: api.TypeTime, Owner: loopBackup, Doc: "When the repository was first opened."},
 	{Path: "status.backup.time", Type: api.TypeTime, Owner: loopBackup, Doc: "When the last successful backup began."},

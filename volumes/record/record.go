@@ -131,7 +131,10 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 		if err := usable(d, h); err != nil {
 			return c, err
 		}
-		c = host.Claim{Machine: h.Machine, Fence: c.Fence, Term: c.Term + 1, Generation: c.Generation + 1, Note: note(c, d, h)}
+		c = host.Claim{
+			Machine: h.Machine, Fence: c.Fence, Term: c.Term + 1, Generation: c.Generation + 1,
+			Note: note(c, d, h), Loss: loss(v.Claim, d, h),
+		}
 	case c.Machine != h.Machine:
 		return c, nil
 	case d == nil:
@@ -188,6 +191,18 @@ func (r *Record) Source(volume, from string) *Data {
 	})
 }
 
+// loss returns the loss of a term that begins with some data. A person's choice of that data settles an earlier one.
+func loss(old host.Claim, d *Data, h host.Hold) host.Loss {
+	switch {
+	case h.Silent.IsZero():
+		return host.Loss{}
+	case h.LastCopy:
+		return old.Loss
+	}
+	missing := max(h.Fenced.Sub(d.Time), h.Silent.Sub(d.Time), 0)/time.Second + 1
+	return host.Loss{Machine: old.Machine, Term: old.Term, Generation: old.Generation, Copied: d.Time.Unix(), Seconds: int64(missing)}
+}
+
 // note tells people how a term began.
 func note(old host.Claim, d *Data, h host.Hold) string {
 	at := d.Time.UTC().Format(time.RFC3339)
@@ -195,11 +210,10 @@ func note(old host.Claim, d *Data, h host.Hold) string {
 	case old.Machine == "":
 		return ""
 	case !h.Silent.IsZero() && h.LastCopy:
-		return fmt.Sprintf("failed over from %s to the copy of %s, which has all writes up to that machine's shutdown", old.Machine, at)
+		return fmt.Sprintf("failed over from %s to the copy of %s, which has all writes", old.Machine, at)
 	case !h.Silent.IsZero():
-		missing := max(h.Fenced.Sub(d.Time), h.Silent.Sub(d.Time), 0)/time.Second + 1
 		const format = "failed over from %s to the copy of %s; up to %d seconds of writes after that are missing"
-		return fmt.Sprintf(format, old.Machine, at, missing)
+		return fmt.Sprintf(format, old.Machine, at, loss(old, d, h).Seconds)
 	case h.From == host.FromEmpty:
 		return "was emptied"
 	case d.Claim.Sync && (d.Role == Home || d.Role == Replica):

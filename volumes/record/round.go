@@ -44,13 +44,18 @@ func (r *Record) Accept(v host.Volume, round int64, p host.Purpose) (*Data, erro
 	switch {
 	case d == nil:
 		d = r.Add(v.ID, Partial)
-	case d.Role == Copy && d.Claim.Version(v.ID) == version && d.Round >= round:
+	case d.HasRound(v, round):
 		d = r.Add(v.ID, Partial) // the home's disk may have been restored, and lack writes that the copy has
 	case p == host.SendAhead:
 		d.Role = Partial
 	}
 	d.Unwanted = 0
 	return d, nil
+}
+
+// HasRound reports whether data, which may be nil, is a copy that has got a round of a volume's home, or a later one.
+func (d *Data) HasRound(v host.Volume, round int64) bool {
+	return d != nil && d.Role == Copy && d.Claim.Version(v.ID) == v.Claim.Version(v.ID) && d.Round >= round
 }
 
 // Complete records that all data of a round is on the disk. It was current at the given time.

@@ -32,6 +32,9 @@ type Repository struct {
 	Secret     map[string]string // the password and the credentials
 	SecretName string            // for messages
 	Cache      string            // a directory
+
+	// wanted is the secret's password, if Secret has another one that opens the repository; see [Repository.Unlock].
+	wanted string
 }
 
 // Snapshot is one backup.
@@ -56,7 +59,7 @@ var (
 // exitIncomplete is restic's exit code after it has saved a backup without some files.
 const exitIncomplete = 3
 
-// Open checks the credentials, and removes the locks of crashed runs. It may create the repository.
+// Open checks the credentials, and removes the locks of crashed runs. It may create the repository, and return [ErrWrongPassword].
 // Only the text of restic's errors tells their causes apart.
 func (r Repository) Open(ctx context.Context, create bool) error {
 	if _, err := os.Stat(filepath.Dir(r.Name)); err != nil && filepath.IsAbs(r.Name) {
@@ -64,7 +67,7 @@ func (r Repository) Open(ctx context.Context, create bool) error {
 	}
 	err := r.contact(ctx, "unlock")
 	if err != nil && strings.Contains(err.Error(), "wrong password") {
-		return fmt.Errorf("%w; a repository keeps its first password, so set that again with `peer secret set`, or undo the change with `peer rollback`", err)
+		return fmt.Errorf("repository %s: %w", r.Name, ErrWrongPassword)
 	}
 	if err != nil && strings.Contains(err.Error(), "config or key") {
 		return fmt.Errorf("%w; if it has no backup yet, its creation was interrupted, so delete it and let it be created again", err)
@@ -231,15 +234,29 @@ func (r Repository) ssh() (options []string, files []*os.File, err error) {
 		if r.Secret[name] == "" {
 			return nil, files, fmt.Errorf("SFTP needs the values ssh-key and known-hosts in %s", r.SecretName)
 		}
-		fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
+		f, err := memoryFile(name, r.Secret[name]+"\n")
 		if err != nil {
 			return nil, files, err
 		}
-		f := os.NewFile(uintptr(fd), name)
-		files, command = append(files, f), fmt.Sprintf("%s -o %s=/proc/%d/fd/%d", command, option, os.Getpid(), fd)
-		if _, err := f.WriteString(r.Secret[name] + "\n"); err != nil || f.Chmod(0o600) != nil {
-			return nil, files, fmt.Errorf("pass %s to ssh: %w", name, err)
-		}
+		files = append(files, f)
+		command += fmt.Sprintf(" -o %s=%s", option, pathOf(f))
 	}
 	return []string{"-o", fmt.Sprintf("sftp.command=%s -p %s -l %s -s -- %s sftp", command, cmp.Or(u.Port(), "22"), u.User.Username(), u.Hostname())}, files, nil
 }
+
+// memoryFile returns a private file that is on no disk. Other programs read it at [pathOf].
+func memoryFile(name, content string) (*os.File, error) {
+	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	f := os.NewFile(uintptr(fd), name)
+	_, err = f.WriteString(content)
+	if err = cmp.Or(err, f.Chmod(0o600)); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("pass %s to restic: %w", name, err)
+	}
+	return f, nil
+}
+
+func pathOf(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }

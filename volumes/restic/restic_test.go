@@ -8,14 +8,15 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/pem"
+	"errors"
 	mathrand "math/rand/v2"
 	"net"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/johannesboyne/gofakes3"
@@ -77,9 +78,13 @@ func TestRemoteTargets(t *testing.T) {
 				t.Errorf("restored %q, %v", got, err)
 			}
 			r.Secret[Password] = "another"
-			if err := r.Open(ctx, true); err == nil || !strings.Contains(err.Error(), "keeps its first password") {
+			if err := r.Open(ctx, true); !errors.Is(err, ErrWrongPassword) {
 				t.Errorf("with another password: %v", err)
 			}
+			old, err := r.Unlock(ctx, false, slices.Values([]string{"open sesame"}))
+			must(t, err)
+			_, err = old.Rekey(ctx, nil)
+			must(t, err, r.Open(ctx, false))
 		})
 	}
 }

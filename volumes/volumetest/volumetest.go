@@ -133,9 +133,9 @@ func (k *Disk) Sweep(kept func(podID string) bool) {
 func (k *Disk) Limit(context.Context, host.Volume) error { return nil }
 
 // Backup implements host.Volumes.
-func (k *Disk) Backup(_ context.Context, _ host.Volume, b host.Backup) (string, error) {
+func (k *Disk) Backup(_ context.Context, _ host.Volume, b host.Backup) (host.Saved, error) {
 	k.Backups = append(k.Backups, b)
-	return fmt.Sprint(len(k.Backups)), nil
+	return host.Saved{Snapshot: fmt.Sprint(len(k.Backups))}, nil
 }
 
 // Send implements host.Volumes.

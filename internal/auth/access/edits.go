@@ -3,6 +3,7 @@ package access
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
 
@@ -12,8 +13,19 @@ func (c Caller) MayEdit(edits []peer.Edit) *api.Error {
 		if fault := c.May(NeedFor(Change, e.Key)); fault != nil {
 			return fault
 		}
+		if fault := c.mayRevoke(e); fault != nil {
+			return fault
+		}
 	}
 	return nil
+}
+
+// mayRevoke returns an error if an edit removes passwords of backups, and the caller is no admin there. An apply ignores that field.
+func (c Caller) mayRevoke(e peer.Edit) *api.Error {
+	if !volume.Is(e.Key) || e.Kind == peer.EditApply || !e.Fields.Has(volume.FieldRevoked) {
+		return nil
+	}
+	return c.May(Need{Right: Grant, Namespace: e.Key.Namespace, Because: "only an admin decides which passwords open backups"})
 }
 
 // Privileges checks the rights that depend on the cluster's state. Use it only in the core's turns. The zero value is ready.

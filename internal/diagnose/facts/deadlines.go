@@ -44,7 +44,9 @@ func (d *Deadlines) check() observe.Check {
 // aside returns the data that was set aside on this machine.
 func (d *Deadlines) aside(ctx context.Context, self string) (list []deadlines.Aside) {
 	for _, i := range volumes.SetAside(ctx, d.Volumes) {
-		list = append(list, deadlines.Aside{Volume: i.Key, Name: self + "/" + i.Name, Bytes: i.Used, Current: i.Time})
+		list = append(list, deadlines.Aside{
+			Volume: i.Key, Name: self + "/" + i.Name, Version: i.Claim.Version(i.Volume), Bytes: i.Used, Current: i.Time,
+		})
 	}
 	return list
 }

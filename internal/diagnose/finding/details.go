@@ -36,6 +36,9 @@ type Details struct {
 	Carrier  string
 	// Repeated says that the Allows have refused a connection more than once.
 	Repeated bool
+
+	// Data is the name of a volume's data for commands, such as m2/1. Version is that of the home that has written it.
+	Data, Version string
 }
 
 // CommaList is a list whose figure has commas in place of spaces.
@@ -48,7 +51,7 @@ type figureField struct {
 }
 
 // figureFields returns an array, so that neither it nor the large finding is moved to the heap.
-func (f *Finding) figureFields() [19]figureField {
+func (f *Finding) figureFields() [21]figureField {
 	return [...]figureField{
 		{"symptom", &f.Symptom}, {"explains", &f.Explains}, {"effect", &f.Effect},
 		{"check", &f.Check}, {"advice", &f.Advice}, {"phase", &f.Phase},
@@ -59,6 +62,8 @@ func (f *Finding) figureFields() [19]figureField {
 
 		{"from", &f.From}, {"to", &f.To}, {"otherEnd", &f.OtherEnd}, {"unreached", &f.Unreached},
 		{"machines", &f.Machines}, {"carrier", &f.Carrier}, {"repeated", &f.Repeated},
+
+		{"data", &f.Data}, {"dataVersion", &f.Version},
 	}
 }
 

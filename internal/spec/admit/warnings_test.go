@@ -84,7 +84,7 @@ func TestEditsThatPartAProgramFromItsData(t *testing.T) {
 		"rotated password":   {[]peer.Edit{change(dbSecret, "sealed-1", "sealed-9")}, "deployment/db has data, and uses a password"},
 		"another value":      {[]peer.Edit{change(dbSecret, "sealed-2", "sealed-9")}, ""},
 		"backups' password":  {[]peer.Edit{change(backupSecret, "sealed-3", "sealed-9")}, "the backup password of volume/db-0-data"},
-		"backups' secret":    {[]peer.Edit{change(dbVolume, "secret: backup", "secret: other")}, "unless secret other has the same password"},
+		"backups' secret":    {[]peer.Edit{change(dbVolume, "secret: backup", "secret: other")}, ""},
 		"another repository": {[]peer.Edit{change(dbVolume, "secret: backup", "secret: other", "/backups", "/other")}, ""},
 		"a requirement in default": {[]peer.Edit{
 			editOf(t, `{kind: Job, name: migrate, namespace: shop, spec: {containers: {app: {image: web}}}}`),

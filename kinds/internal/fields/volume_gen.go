@@ -78,6 +78,10 @@ func (v VolumeLifecycle) Request() []string  { return api.Fields(v).Strings("lif
 func (v VolumeLifecycle) HasRequest() bool   { return api.Fields(v).Has("lifecycle.request") }
 func (v VolumeLifecycle) Backup() int64      { return api.Fields(v).Int("lifecycle.backup") }
 func (v VolumeLifecycle) HasBackup() bool    { return api.Fields(v).Has("lifecycle.backup") }
+func (v VolumeLifecycle) Revoked() []string  { return api.Fields(v).Strings("lifecycle.revoked") }
+func (v VolumeLifecycle) HasRevoked() bool   { return api.Fields(v).Has("lifecycle.revoked") }
+func (v VolumeLifecycle) Accepted() string   { return api.Fields(v).String("lifecycle.accepted") }
+func (v VolumeLifecycle) HasAccepted() bool  { return api.Fields(v).Has("lifecycle.accepted") }
 func (v VolumeLifecycle) Snapshot() []string { return api.Fields(v).Strings("lifecycle.snapshot") }
 func (v VolumeLifecycle) HasSnapshot() bool  { return api.Fields(v).Has("lifecycle.snapshot") }
 func (v VolumeLifecycle) Restore() []string  { return api.Fields(v).Strings("lifecycle.restore") }

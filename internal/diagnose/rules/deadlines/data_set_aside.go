@@ -17,7 +17,7 @@ var dataSetAside = rules.Rule[Aside]{
 			return nil
 		}
 		return []finding.Finding{{
-			Object: a.Volume, Layer: finding.Fact, Since: a.Current,
+			Object: a.Volume, Layer: finding.Fact, Since: a.Current, Details: finding.Details{Data: a.Name, Version: a.Version},
 			Sentence: fmt.Sprintf("%s was set aside, and takes %s", a.Name, api.FormatBytesRounded(a.Bytes)),
 			Remedy:   finding.Run("If you no longer need that data, delete it with %s.", fmt.Sprint("peer volume discard ", a.Volume, " ", a.Name)),
 		}}

@@ -35,8 +35,10 @@ type Token struct {
 type Aside struct {
 	Volume api.Key
 	// Name is the data's name for commands, such as m2/1.
-	Name  string
-	Bytes int64
+	Name string
+	// Version is that of the home that has written it, or "".
+	Version string
+	Bytes   int64
 	// Current is when the data was last current.
 	Current time.Time
 }

@@ -35,6 +35,12 @@ const recoverHelp = recoverShort + `.
 For a volume with sync, you can also choose its sync copy or its home. Choose the home after a reset of the quorum, or
 if it waits for a copy whose machine is lost. Nothing proves then that the data has all acknowledged writes.`
 
+const acceptShort = "Go on without the writes that a failover may have lost, and end the warning"
+
+const acceptHelp = acceptShort + `.
+
+It deletes nothing, and works without the old machine. The data that has those writes stays there until you discard it.`
+
 const discardHelp = `Delete a snapshot, or data that was set aside.
 
 A machine that has set aside five copies from a member takes no new one until you discard some.`
@@ -66,8 +72,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	list.Flags().BoolVar(&deleted, "deleted", false, "only the data of deleted volumes, which a rollback brings back")
 	c.Term.TableFlag(list, &output)
 	cmd.AddCommand(list, removeCommand(c, "Volume", "Delete a volume; its data is kept for another 24 hours", "  peer volume rm db-0-data"))
-	type action = func(volumes.Volume, context.Context, string) error
-	add := func(use, short, example string, do action) *cobra.Command {
+	add := func(use, short, example string, do volumeAction) *cobra.Command {
 		sub := &cobra.Command{Use: use, Short: short, Example: "  peer volume " + example, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") {
 				return fmt.Errorf("write %s, as in `peer volume %s`", cmd.UseLine(), example)
@@ -90,7 +95,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 		cmd.AddCommand(sub)
 		return sub
 	}
-	only := func(do func(volumes.Volume, context.Context) error) action {
+	only := func(do func(volumes.Volume, context.Context) error) volumeAction {
 		return func(v volumes.Volume, ctx context.Context, _ string) error { return do(v, ctx) }
 	}
 	move := add("move VOLUME MACHINE", "Move a volume with its pods, which stop only for the last changes", "move db-0-data m2",
@@ -106,6 +111,8 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
 	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
 	add("recover VOLUME DATA", recoverShort, "recover db-0-data m2/1", volumes.Volume.Recover).Long = recoverHelp
+	add("accept VOLUME", acceptShort, "accept db-0-data", only(volumes.Volume.Accept)).Long = acceptHelp
+	withRevoke(c, add)
 	add("discard VOLUME DATA", "Delete a snapshot, or data that was set aside", "discard db-0-data m1/1",
 		volumes.Volume.Discard).Long = discardHelp
 	return cmd

@@ -1,0 +1,73 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/volume"
+)
+
+// This file has the decisions that only a person can make, and that end a finding.
+
+// Accept gives up the writes that a failover may have dropped. It deletes no data.
+func (v Volume) Accept(ctx context.Context) error {
+	s, err := v.state(ctx)
+	if err != nil {
+		return err
+	}
+	loss, undecided := s.Loss()
+	if !undecided {
+		v.Print(fmt.Sprintf("%s has no lost writes to accept\n", s.Key))
+		return nil
+	}
+
+	edit := v.patch(volume.FieldAccepted, api.Str(loss.Version(s.ID)))
+	if err := v.write(ctx, "accept the lost writes of "+loss.Machine, edit); err != nil {
+		return err
+	}
+	v.Print(fmt.Sprintf("%s goes on without the last writes of %s\n", s.Key, loss.Machine))
+	v.Say("The data that has them stays on that machine until you discard it; see `peer volume ls`.")
+	return nil
+}
+
+// Revoke removes all passwords but the current one from the backups, if confirm returns nil. It makes a backup too.
+func (v Volume) Revoke(ctx context.Context, confirm func(question string) error) error {
+	s, err := v.backUp(ctx, "back up", nil) // so that the list of keys is current
+	if err != nil {
+		return err
+	}
+	others := s.Keys().Others
+	if len(others) == 0 {
+		v.Print(fmt.Sprintf("only one password opens the backups of %s\n", s.Key))
+		return keyFailure(s)
+	}
+
+	v.Say("This removes the keys %s from %s. Their passwords then open none of its backups, wherever they are kept.",
+		strings.Join(others, ", "), volume.Backup(s.Key, s.Fields).Repository)
+	question := fmt.Sprintf("Do you keep the password in %s outside of the cluster?", volume.Backup(s.Key, s.Fields).Secret)
+	if err := confirm(question); err != nil {
+		return err
+	}
+
+	s, err = v.backUp(ctx, "revoke the earlier passwords", api.Fields{volume.FieldRevoked: api.List(others...)})
+	if err != nil {
+		return err
+	}
+	if err := keyFailure(s); err != nil {
+		return err
+	}
+	if left := s.Keys().Others; len(left) > 0 {
+		return api.Errorf(api.Conflict, "the backups of %s still have the keys %s; repeat the command", s.Key, strings.Join(left, ", "))
+	}
+	v.Print(fmt.Sprintf("only the current password opens the backups of %s\n", s.Key))
+	return nil
+}
+
+func keyFailure(s state) error {
+	if failure := s.Keys().Failure; failure != "" {
+		return api.Errorf(api.BackupFailed, "%s: %s", s.Key, failure)
+	}
+	return nil
+}

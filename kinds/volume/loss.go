@@ -1,0 +1,81 @@
+package volume
+
+import (
+	"fmt"
+	"time"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file reports the writes that a failover may have dropped, until a person decides: by accepting the loss, or by choosing other
+// data, which begins a term without one.
+
+// FieldAccepted has the version of the data whose last writes a person has given up.
+const FieldAccepted = "lifecycle.accepted"
+
+// The codes of the findings about data that is lost, or could be.
+const (
+	writesLost  = "WritesLost"
+	unprotected = "NoCopyOrBackup"
+)
+
+// Loss returns the loss of writes about which no person has decided yet, if there is one.
+func (s State) Loss() (loss host.Loss, undecided bool) {
+	loss = s.Claim.Loss
+	return loss, loss.Machine != "" && fields.VolumeLifecycle(s.Fields).Accepted() != loss.Version(s.ID)
+}
+
+// lostWrites reports an undecided loss.
+func lostWrites(s *lifecycle.Scene, v State) []finding.Finding {
+	loss, undecided := v.Loss()
+	if !undecided {
+		return nil
+	}
+
+	copied := time.Unix(loss.Copied, 0).UTC()
+	const format = "%s may have lost writes; it failed over from %s to the copy of %s; up to %d seconds of writes after that are missing"
+	return []finding.Finding{{
+		Object: v.Key, Code: writesLost, Severity: finding.Warning, Since: time.Unix(loss.Copied+loss.Seconds, 0),
+		Sentence: fmt.Sprintf(format, v.Key, loss.Machine, copied.Format(time.RFC3339), loss.Seconds),
+		Effect:   fmt.Sprintf("%s may have lost writes", v.Key), Remedy: toLostWrites(s, v, loss),
+	}}
+}
+
+// toLostWrites returns the remedy that leads to the data with the lost writes.
+func toLostWrites(s *lifecycle.Scene, v State, loss host.Loss) finding.Remedy {
+	accept := fmt.Sprintf("`peer volume accept %s`", v.Key)
+	afterwards := " Once you have taken what you need, end this warning with " + accept + "."
+
+	for _, f := range s.Observed(v.Key) {
+		if f.Code == dataSetAside && f.Machine == loss.Machine && f.Version == loss.Version(v.ID) {
+			look := fmt.Sprintf("peer volume recover %s %s --as NAME", v.Key, f.Data)
+			return finding.Run("They are in "+f.Data+". Open that as a new volume with %s, or go back to it without --as."+afterwards, look)
+		}
+	}
+
+	switch {
+	case !s.Cluster.Belongs(loss.Machine):
+		return finding.Advise("Only the disk of %s has them, and that machine has left the cluster. To go on without them, run %s.",
+			loss.Machine, accept)
+	case !s.Cluster.Member(loss.Machine).Alive:
+		return finding.Advise("They are on the disk of %s. Bring it back, and ask again. To go on without them, run %s.", loss.Machine, accept)
+	}
+	return finding.Run("They are in the data that %s lists as set aside on "+loss.Machine+", unless that was discarded."+afterwards,
+		"peer volume ls")
+}
+
+// ofUnprotected reports a volume whose only disk is that of its home. The data of a fork is a copy itself.
+func ofUnprotected(of lifecycle.Subject) []finding.Finding {
+	v := Of(of.Object)
+	if !of.Works() || v.keepsCopies() || v.spec().Backup().HasTo() || v.spec().Disposable() {
+		return nil
+	}
+	return []finding.Finding{{
+		Object: v.Key, Code: unprotected, Severity: finding.Notice,
+		Sentence: fmt.Sprintf("%s has neither a copy nor a backup; its data would be lost with the disk of %s", v.Key, v.Home()),
+		Remedy:   finding.Advise("If the data matters, give the volume a backup, copies, or both; see `peer explain volume.spec`."),
+	}}
+}
