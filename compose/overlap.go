@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -20,15 +19,7 @@ func (p *conversion) overlapOnVolumes() {
 		in := p.source.Services[name]
 		at, f := place{p, "services." + name}, p.Objects[p.workload(in)]
 		startsFirst := p.hostOf(in).Name == name && f.Int("spec.surge") > 0
-
-		optsIn := false
-		if value, isSet := in.Extensions[shareExtension]; isSet {
-			text := fmt.Sprint(value) // a variable gives a string
-			optsIn = text == "true"
-			if !optsIn && text != "false" {
-				at.refuse(shareExtension, "%v is neither true nor false", value)
-			}
-		}
+		optsIn := at.isSwitchedOn(shareExtension, in.Extensions)
 
 		const order = "deploy.update_config.order"
 		switch {

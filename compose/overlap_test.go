@@ -26,3 +26,12 @@ func TestStartFirstOverlapsOnAVolumeOnlyWhereThatIsSafe(t *testing.T) {
 		})
 	}
 }
+
+func TestExtensionsSayWhatAServiceNeedsOfItsData(t *testing.T) {
+	converts(t, "a: {image: a, scale: 2, volumes: [/v], x-replicates: true}", map[string]string{
+		"Deployment/a spec.replicates": "true",
+	})
+	if _, err := read(t, "a: {image: a, x-replicates: sure}", Options{}); err == nil {
+		t.Error("a value that is neither true nor false is accepted")
+	}
+}

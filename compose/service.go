@@ -57,6 +57,7 @@ func (s *service) convert() {
 	s.restarts()
 	s.dependencies()
 	s.replicas()
+	convertDataExtensions(s)
 	s.placement()
 	s.mounts()
 	s.network()

@@ -22,7 +22,7 @@ type preview struct {
 // preview computes the kinds after a change set, and refuses one that does not fit. New Kinds,
 // Targets and Steps rank as the youngest, since the older of two that clash wins.
 func (w *writes) preview(edits []Edit) (preview, *api.Error) {
-	if fault := cmp.Or(w.c.rejectDeletionInUse(edits), w.rejectTakeover(edits)); fault != nil {
+	if fault := cmp.Or(w.c.rejectDeletionInUse(edits), w.rejectTakeover(edits), rejectEmptyReplicas(w, edits)); fault != nil {
 		return preview{}, fault
 	}
 	p := preview{Registration: w.c.engine.Registered(), edits: edits}

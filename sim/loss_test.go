@@ -60,6 +60,9 @@ func (s scenario) mixedWorkloads(scarce bool) string {
 				fields, mounts = fields+", more: {"+second+"}", mounts+"more: {path: /more},"
 			}
 			fields += "},"
+			if kind == "Deployment" {
+				fields += "replicates: true,"
+			}
 		} else {
 			fields += maybe(0.3, "onLoss: wait,", "onLoss: failover,")
 		}

@@ -100,7 +100,7 @@ func TestADrainKeepsTheBoundsThatItsPlanNames(t *testing.T) {
 		"a large surge": {appWith("replicas: 4, surge: 2, unavailable: 1, " + plain), "no gap", 4, 6},
 		"autoscaled":    {appWith("scale: {max: 5, cpu: 500m}, " + plain), "no gap", 1, 2},
 		"no surge":      {appWith("replicas: 3, surge: 0, unavailable: 1, " + plain), "has surge: 0", 2, 3},
-		"volumes":       {appWith("replicas: 3, " + stateful), "moves with its volumes", 2, 3},
+		"volumes":       {appWith("replicas: 3, replicates: true, " + stateful), "moves with its volumes", 2, 3},
 		"shared volume": {waiting + appWith("replicas: 2, "+mounting), "together with all pods", 0, 2},
 		"a lease":       {appWith("onLoss: failover, " + plain), "never runs twice", 0, 1},
 		"a bare pod":    {"{kind: Pod, name: app, spec: {" + plain + "}}", "no deployment", 0, 1},
@@ -256,7 +256,7 @@ func TestAPodThatCannotStartItsNewRevisionMovesWithTheOld(t *testing.T) {
 	for name, pods := range map[string]string{"plain": plain, "with volumes": stateful} {
 		for _, paused := range []string{"false", "true"} {
 			t.Run(name+", paused "+paused, func(t *testing.T) {
-				s := allOnFirst(t, appWith("replicas: 2, surge: 0, unavailable: 1, rollback: 0s, "+pods))
+				s := allOnFirst(t, appWith("replicas: 2, replicates: true, surge: 0, unavailable: 1, rollback: 0s, "+pods))
 				s.wantRange(2, 2, patchOf(appKey, "spec.containers.app.image", api.Str(specs.ImageMissing)))
 				s.write(s.machines[0], patchOf(appKey, "lifecycle.paused", paused))
 
@@ -303,7 +303,7 @@ func TestADrainAndARolloutShareTheRoomForOnePod(t *testing.T) {
 }
 
 func TestAPodThatDoesNotServeOnlyDelaysADrain(t *testing.T) {
-	s := allOnFirst(t, appWith("replicas: 2, "+stateful))
+	s := allOnFirst(t, appWith("replicas: 2, replicates: true, "+stateful))
 	s.write(s.machines[0], patchOf(s.pods("default")[0].Key, "lifecycle.target", `"stopped"`))
 	s.wantRange(1, 1, drainOf(s.machines[0]))
 	s.wantPodsOn(1, s.machines[1:]...)

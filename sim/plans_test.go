@@ -82,7 +82,7 @@ func anyEdit(w *World, r random.Source) peer.Edit {
 	key := func(kind, name string) api.Key { return api.Key{Kind: kind, Namespace: "default", Name: name} }
 	switch n := r.IntN(20); {
 	case n < 7:
-		f["spec.replicas"], f["spec.unavailable"] = "2", "1"
+		f["spec.replicas"], f["spec.replicates"], f["spec.unavailable"] = "2", "true", "1"
 		return peer.Edit{Kind: peer.EditApply, Key: key("Deployment", "web"), Fields: f}
 	case n < 12:
 		return peer.Edit{Kind: peer.EditApply, Key: key("Pod", "solo"), Fields: f}

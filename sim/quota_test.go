@@ -66,7 +66,7 @@ func TestQuotaRefusesWhatExceedsIt(t *testing.T) {
 		"no limit":            {inShop("Pod", "b", "", ""), "pod/shop/b needs resources.memory in each container"},
 		"copies":              {shopVolume("size: 2Gi, copies: 1"), "disk is 3Gi, of which 0 is used, and this needs 4Gi more"},
 		"no size":             {shopVolume("type: directory"), "volume/shop/v needs a size"},
-		"declared volumes": {strings.Replace(inShop("Deployment", "b", "replicas: 2, volumes: {d: {size: 2Gi}},", small),
+		"declared volumes": {strings.Replace(inShop("Deployment", "b", "replicas: 2, replicates: true, volumes: {d: {size: 2Gi}},", small),
 			"image:", "mounts: {d: {path: /d}}, image:", 1), "needs 4Gi more"},
 		"room from a smaller deployment": {
 			inShop("Deployment", "a", "replicas: 1,", small) + inShop("Deployment", "b", "replicas: 3,", small), "",

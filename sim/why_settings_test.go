@@ -133,7 +133,7 @@ func TestWhyNamesReplicasThatStayedOnOneMachine(t *testing.T) {
 }
 
 func TestWhyOfLeftovers(t *testing.T) {
-	const keeps = `{kind: Deployment, name: db, spec: {replicas: 2, volumes: {d: {size: 1Gi}}, ` +
+	const keeps = `{kind: Deployment, name: db, spec: {replicas: 2, replicates: true, volumes: {d: {size: 1Gi}}, ` +
 		`containers: {app: {image: "localhost/hello:1", mounts: {d: {path: /d}}}}}}`
 	s := newScenario(t, 3, keeps)
 	s.runFor(time.Minute)

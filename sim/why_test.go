@@ -258,7 +258,7 @@ func TestWhyOfAnAddedKind(t *testing.T) {
 }
 
 func TestWhyNamesDataThatAnEditLeftBehind(t *testing.T) {
-	const db = `{kind: Deployment, name: db, spec: {replicas: 2, unavailable: 1, volumes: {data: {type: directory}}, ` +
+	const db = `{kind: Deployment, name: db, spec: {replicas: 2, replicates: true, unavailable: 1, volumes: {data: {type: directory}}, ` +
 		`containers: {app: {image: "localhost/hello:1", mounts: {data: {path: /d}}}}}}`
 	s := newScenario(t, 3, db)
 	m := s.machines[0]
@@ -278,7 +278,7 @@ func TestWhyNamesDataThatAnEditLeftBehind(t *testing.T) {
 }
 
 func TestDroppingAVolumeIsNoRename(t *testing.T) {
-	const db = `{kind: Deployment, name: db, spec: {replicas: 1, unavailable: 1, ` +
+	const db = `{kind: Deployment, name: db, spec: {replicas: 1, replicates: true, unavailable: 1, ` +
 		`volumes: {data: {type: directory}, cache: {type: directory}}, ` + plain + `}}`
 	s := newScenario(t, 3, db)
 	m, two := s.machines[0], strings.Replace(db, "replicas: 1", "replicas: 2", 1)

@@ -29,7 +29,7 @@ func changedReplicas(_ *lifecycle.Draft, r lifecycle.Edited) []string {
 	}
 
 	switch {
-	case to > from:
+	case to > from && !after.Replicates():
 		return []string{fmt.Sprintf("%s: each added pod has volumes of its own, which are empty when they are new, and answers under "+
 			"the same name; unless the program replicates its data, clients will see different data", r.Key)}
 	case to < from:

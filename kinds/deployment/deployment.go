@@ -86,6 +86,10 @@ func moved() map[string]string {
 var own = append(podset.Own{
 	{Path: "spec.replicas", Type: api.TypeInt, Default: "1",
 		Doc: "How many pods there are; 0 to 1000."},
+	{Path: FieldReplicates, Type: api.TypeBool, Computed: "false", Since: features.Retention,
+		Doc: "Whether a pod may begin with empty spec.volumes beside others, because the program replicates its data, or its pods need " +
+			"none of each other's. Otherwise a second replica and spec.scaling are refused. It is not needed while the deployment has " +
+			"several replicas, nor for replicas whose volumes exist."},
 	{Path: "spec.perMachine", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether there is one pod on each machine that has the labels of spec.require and is not drained. These pods have no surge."},
 	{Path: "spec.rollback", Type: api.TypeDuration, Computed: "2m, or 0s for pods with volumes",

@@ -81,7 +81,7 @@ func checkScale(f api.Fields, add api.Report) {
 	case cmp.Or(f["spec.replicas"], "1") != "1":
 		add("spec.replicas", "spec.scale determines the number of pods; leave out replicas, and set spec.scale.min if you need more than one")
 	case len(f.Keys("spec.volumes")) > 0:
-		add("spec.scale", "each added pod would begin with empty volumes of its own; set spec.replicas, or keep the data in another deployment")
+		add("spec.scale", "each added pod would begin with empty volumes of its own; keep the data in another deployment")
 	}
 }
 

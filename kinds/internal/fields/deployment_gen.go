@@ -15,6 +15,8 @@ func (DeploymentSpec) Root() string { return "spec" }
 
 func (v DeploymentSpec) Replicas() int64              { return api.Fields(v).Int("spec.replicas") }
 func (v DeploymentSpec) HasReplicas() bool            { return api.Fields(v).Has("spec.replicas") }
+func (v DeploymentSpec) Replicates() bool             { return api.Fields(v).Bool("spec.replicates") }
+func (v DeploymentSpec) HasReplicates() bool          { return api.Fields(v).Has("spec.replicates") }
 func (v DeploymentSpec) PerMachine() bool             { return api.Fields(v).Bool("spec.perMachine") }
 func (v DeploymentSpec) HasPerMachine() bool          { return api.Fields(v).Has("spec.perMachine") }
 func (v DeploymentSpec) Rollback() time.Duration      { return api.Fields(v).Duration("spec.rollback") }
