@@ -4,12 +4,16 @@ import (
 	"fmt"
 
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/pod"
 )
 
-// convertDataExtensions converts x-replicates. A job keeps no data of its own, so it has no such field.
+// convertDataExtensions converts x-replicates and x-disposable. A job keeps no data of its own, so it needs neither.
 func convertDataExtensions(s *service) {
 	if s.isSwitchedOn("x-replicates", s.in.Extensions) && !s.job {
 		s.out[deployment.FieldReplicates] = "true"
+	}
+	if s.isSwitchedOn("x-disposable", s.in.Extensions) && !s.job {
+		s.out[pod.FieldDisposable] = "true"
 	}
 }
 

@@ -154,7 +154,7 @@ func (p *conversion) joinPod(guest types.ServiceConfig, owner string, shared api
 
 	for path, setting := range map[string]string{
 		"spec.host": "pid or network_mode", "spec.runtime": "runtime", "spec.replicas": "deploy.replicas", "spec.perMachine": "deploy.mode",
-		"spec.replicates": "x-replicates",
+		"spec.replicates": "x-replicates", "spec.disposable": "x-disposable",
 	} {
 		if own[path] != shared[path] {
 			at.refuse("network_mode", "it runs in the pod of %s, so both need the same %s", owner, setting)

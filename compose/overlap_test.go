@@ -28,8 +28,8 @@ func TestStartFirstOverlapsOnAVolumeOnlyWhereThatIsSafe(t *testing.T) {
 }
 
 func TestExtensionsSayWhatAServiceNeedsOfItsData(t *testing.T) {
-	converts(t, "a: {image: a, scale: 2, volumes: [/v], x-replicates: true}", map[string]string{
-		"Deployment/a spec.replicates": "true",
+	converts(t, "a: {image: a, scale: 2, volumes: [/v], x-replicates: true, x-disposable: true}", map[string]string{
+		"Deployment/a spec.replicates": "true", "Deployment/a spec.disposable": "true",
 	})
 	if _, err := read(t, "a: {image: a, x-replicates: sure}", Options{}); err == nil {
 		t.Error("a value that is neither true nor false is accepted")

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-
-	"starling.dev/starling/lab"
 )
 
 // Init containers run in order, beside the sidecar. The sidecar ends with the pod's program, or with a failed init
@@ -85,29 +83,32 @@ func TestDiskLimit(t *testing.T) {
 	c.awaitText(t, 1, "pod/greedy", whyOnly("container app was killed: its files outside of mounts.*Raise resources.disk"))
 }
 
-// With Docker's defaults, the files in an image's VOLUME stay while their pod is stopped, and go with it.
-func TestImageVolumeGoesWithItsPod(t *testing.T) {
+// With Docker's defaults, the files in an image's VOLUME outlast a stop, a move and a deletion.
+func TestImageVolumeOutlastsItsPod(t *testing.T) {
+	const key, kept = "deployment/keeping", "volume/keeping-0-image-volumes"
 	c, file := need(t), filepath.Join(t.TempDir(), "in-volume")
 	c.bringWith(t, 1, "localhost/keeping:1", v1.Config{Volumes: map[string]struct{}{"/data": {}}})
-	c.remove(t, "pod/keeping")
-	c.apply(t, 1, "alice", `{kind: Pod, name: keeping, spec: {containers: {app: {image: "localhost/keeping:1", defaults: docker}}}}`)
-	c.awaitReady(t, 1, "keeping")
+	c.remove(t, key, kept)
+	applyOn := func(machine string) {
+		c.apply(t, 1, "alice", `{kind: Deployment, name: keeping, spec: {surge: 0, unavailable: 1, require: {node.hostname: `+machine+`},
+  containers: {app: {image: "localhost/keeping:1", defaults: docker}}}}`)
+		c.must(t, 1, "wait", key)
+	}
 
+	applyOn("m1")
 	check(t, os.WriteFile(file, nil, 0o644))
-	c.must(t, 1, "cp", file, "pod/keeping:/data")
+	c.must(t, 1, "cp", file, key+":/data")
 	for _, target := range []string{"stopped", "ready"} {
-		c.must(t, 1, "switch", "pod/keeping", target)
-		c.must(t, 1, "wait", "pod/keeping", "--for", target)
+		c.must(t, 1, "switch", key, target)
+		c.must(t, 1, "wait", key, "--for", target)
 	}
-	c.must(t, 1, "cp", "pod/keeping:/data/in-volume", file)
+	c.must(t, 1, "cp", key+":/data/in-volume", file)
 
-	onDisk := func() int {
-		found, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "*/data/pods/volumes/*/app/*/in-volume"))
-		return len(found)
-	}
-	if n := onDisk(); n != 1 {
-		t.Fatalf("the machines have the file %d times", n)
-	}
-	c.must(t, 1, "delete", "pod/keeping")
-	until(t, "the file is gone", func() bool { return onDisk() == 0 })
+	applyOn("m2")
+	c.must(t, 1, "cp", key+":/data/in-volume", file)
+
+	c.must(t, 1, "delete", key)
+	c.must(t, 1, "wait", key, "--for", "deleted")
+	applyOn("m2")
+	c.must(t, 1, "cp", key+":/data/in-volume", file)
 }

@@ -1,6 +1,9 @@
 package host
 
-import "io/fs"
+import (
+	"context"
+	"io/fs"
+)
 
 // Attributes describe a file, directory or symbolic link apart from its content. Their JSON is part of the hash by which
 // a peer adopts running containers.
@@ -13,7 +16,12 @@ type Attributes struct {
 // ImageVolumes is the part of [Containers] that keeps the directories for the VOLUMEs of a pod's images. They outlive
 // [Containers.Remove], so that a pod that was stopped finds them again. It is optional.
 type ImageVolumes interface {
-	// RemoveImageVolumes removes those of a pod. It is idempotent.
+	// HasImageVolumes reports whether a pod has any.
+	HasImageVolumes(podID string) bool
+	// KeepImageVolumes makes a volume's directory their place. An empty one adopts those that the pod has, and its containers go on.
+	// Containers that use other data than the volume's are removed. It is idempotent.
+	KeepImageVolumes(ctx context.Context, podID, dir string) error
+	// RemoveImageVolumes removes those of a pod, unless a volume keeps them. It is idempotent.
 	RemoveImageVolumes(podID string) error
 }
 

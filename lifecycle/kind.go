@@ -23,6 +23,9 @@ type Kind struct {
 	Sources func(namespace string, spec api.Fields) []api.Key
 	// Needs returns the volumes that an object with a spec needs. Optional.
 	Needs func(api.Key, api.Fields) []Need
+	// Implies returns an edit that the state of a live object calls for, until that has been written. One manager calls it after
+	// each evaluation of the object. Optional.
+	Implies func(*Object, Cluster) (Implied, bool)
 	// Exclusive returns the things of a spec that no other object may have, as people name them. Children have those of
 	// their parents. Sharing tells people what to do instead. Both are optional.
 	Exclusive func(spec api.Fields) []string
@@ -50,6 +53,16 @@ type Need struct {
 	// Fields is its spec if the other object declares it, for the child in Slot.
 	Fields api.Fields
 	Slot   int
+}
+
+// Implied is an edit that no person has asked for. Unlike a child, its object outlasts the one that implies it.
+type Implied struct {
+	Key api.Key
+	// Fields are set, and create the object if it does not exist.
+	Fields api.Fields
+	Delete bool
+	// Loop and Note are the author and the message for the history.
+	Loop, Note string
 }
 
 // Rollout says which part of a spec is rolled out, and how far.

@@ -242,6 +242,9 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 	if err := c.retire(ctx, have); err != nil {
 		return c.explain(err)
 	}
+	if err := finishAdoption(c.imageVolumesDir(podID, "")); err != nil {
+		return err
+	}
 	if err := errors.Join(removeAPISockets(c.cfg.APISockets, podID), removePins(c.cfg, podID)); err != nil {
 		return err // the pod's directory stays, so that a sweep finds the pod
 	}

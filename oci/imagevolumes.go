@@ -57,12 +57,22 @@ func (r *Runtime) imageVolumes(ctx context.Context, podID string, spec host.Cont
 	return mounts, nil
 }
 
+// HasImageVolumes implements host.ImageVolumes.
+func (c *Containers) HasImageVolumes(podID string) bool {
+	_, err := os.Lstat(c.imageVolumesDir(podID, ""))
+	return err == nil
+}
+
 // RemoveImageVolumes implements host.ImageVolumes.
 func (c *Containers) RemoveImageVolumes(podID string) error {
 	if !namePattern.MatchString(podID) {
 		return fmt.Errorf("%q is not a pod ID", podID)
 	}
-	return os.RemoveAll(c.imageVolumesDir(podID, ""))
+	own := c.imageVolumesDir(podID, "")
+	if err := finishAdoption(own); err != nil {
+		return err
+	}
+	return os.RemoveAll(own) // of a link, only that
 }
 
 // SweepImageVolumes removes the image volumes of all pods for which keep returns false.
@@ -72,9 +82,9 @@ func (r *Runtime) SweepImageVolumes(keep func(podID string) bool) error {
 		return nil
 	}
 
-	for _, pod := range pods {
-		if !keep(pod.Name()) {
-			err = errors.Join(err, r.Containers().RemoveImageVolumes(pod.Name()))
+	for _, entry := range pods {
+		if podID, _, _ := strings.Cut(entry.Name(), "."); !keep(podID) {
+			err = errors.Join(err, r.Containers().RemoveImageVolumes(podID))
 		}
 	}
 	return err

@@ -58,6 +58,8 @@ type simHost struct {
 	// shutdown is the stage of an orderly shutdown. heardDown is true from the end of one that the voters have heard of, until the boot.
 	shutdown  host.Shutdown
 	heardDown bool
+	// imageVolumes has the pods with directories for the VOLUMEs of their images, and the volume's directory that keeps them, or "".
+	imageVolumes map[string]string
 }
 
 // made identifies what a step makes for an object.
@@ -93,7 +95,7 @@ func newHost(m *machine) *simHost {
 	return &simHost{
 		m: m, cpu: cpu, memory: memory,
 		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]host.PodNetwork{}, leases: map[string]host.Lease{}, guards: map[string]*guard{},
-		made: map[made]bool{}, notes: map[string]map[string][2]string{}, volumes: m.newVolumes(),
+		made: map[made]bool{}, notes: map[string]map[string][2]string{}, volumes: m.newVolumes(), imageVolumes: map[string]string{},
 	}
 }
 
@@ -151,9 +153,6 @@ func (h *simHost) Refresh(ctx context.Context, ref string) (digest, stale string
 	return digest, "", err
 }
 
-// RemoveImageVolumes has nothing to remove, since no image declares a volume.
-func (*simHost) RemoveImageVolumes(string) error { return nil }
-
 type hostImages struct{ h *simHost }
 
 func (i hostImages) Renew(ctx context.Context, ref string) (string, error) { return i.Ensure(ctx, ref) }
@@ -187,6 +186,7 @@ func (c hostContainers) Ensure(_ context.Context, pod host.PodSandbox, specs []h
 	var out []host.ContainerStatus
 	for _, s := range specs {
 		wanted[s.Name] = true
+		h.makeImageVolumes(pod.ID, s)
 		out = append(out, h.ensure(in, pod, s))
 		if h.m.w.weather.trials {
 			h.probe(in, in.containers[s.Name])

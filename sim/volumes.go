@@ -34,7 +34,8 @@ func (m *machine) newVolumes() volumetest.Disk {
 				w.sometimes("a volume fails over")
 				m.host.tookOver(v)
 			}
-			if from == host.FromEmpty && v.Claim.Machine != "" || from == host.FromCopy && !v.Claim.Leased {
+			isEmptied := from == host.FromEmpty && v.Claim.Machine != ""
+			if (isEmptied && !m.mayLeaveBehind(v)) || (from == host.FromCopy && !v.Claim.Leased) {
 				w.fail(14, "%s continues %s from %s, which nobody chose", m.name, v.Key, from)
 			}
 		},

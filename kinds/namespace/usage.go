@@ -109,6 +109,8 @@ func (l ledger) usage(key api.Key, f api.Fields) (u usage) {
 	switch {
 	case f == nil:
 		return u
+	case key.Kind == "Volume" && f.Bool("spec.implicit") && !f.Has("spec.size"): // like the other files that a container writes
+		return u
 	case key.Kind == "Volume" && !f.Has("spec.size"):
 		u[disk].unlimited = 1
 		return u

@@ -116,7 +116,7 @@ func ensureContainers(ctx context.Context, h stephost.Host, in lifecycle.Inputs,
 	if err != nil {
 		return nil, err
 	}
-	out.Fence = codec.Raw(fence)
+	out.Fence, out.HasImageVolumes = codec.Raw(fence), h.HasImageVolumes(in.ID)
 	if out.ended(r.Spec) {
 		dirs = nil
 	}

@@ -59,6 +59,8 @@ type containerOutputs struct {
 
 	// Mounted has the names of the volumes that the containers use. It is empty once all have ended.
 	Mounted []string `path:"status.mounted"`
+	// HasImageVolumes is true if the containers have directories for the VOLUMEs of their images.
+	HasImageVolumes bool `path:"status.loops.container.imageVolumes"`
 	// Fence is the value of [FenceVariable], an unsigned number, if the containers run under a lease.
 	Fence codec.Raw `path:"status.fence"`
 	// Setting is the [setting] in which a pod with a ticket has started.

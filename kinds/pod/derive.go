@@ -2,6 +2,7 @@ package pod
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"strings"
 
@@ -16,20 +17,33 @@ import (
 
 // deriveFields implements [lifecycle.Kind.Derive]. It is the hottest path of the engine; see BenchmarkDerive.
 func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	return codec.Encode(derive(o, c))
+	d := derive(o, c)
+	flat := codec.Encode(d)
+	if d.KeepsImageVolumes {
+		maps.Copy(flat, codec.Encode(deriveImageVolume(o, c)))
+	}
+	return flat
 }
 
 // derive returns the derived fields of a pod. It reads the cluster, which then calls it again when that changes.
 func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
-	if HasVolumes(o.Fields) {
-		d = deriveVolumes(o, c)
+	has := rareFieldsOf(o.Fields)
+	keepsImageVolumes := has.defaults && usesDockerDefaults(o.Fields)
+
+	needs := Volumes(o.Key, o.Fields)
+	if keepsImageVolumes {
+		if key, ok := neededImageVolume(o, c); ok {
+			needs = append(needs, lifecycle.Need{Key: key})
+		}
+	}
+	if len(needs) > 0 {
+		d = deriveVolumes(o, needs, c)
 	}
 	if restore := workload.RestoreOf(o, c); restore.Pending() { // it comes before a conversion
 		d.Restore = restore
 	}
 
-	has := rareFieldsOf(o.Fields)
-	d.KeepsImageVolumes, d.HasShares = has.defaults && usesDockerDefaults(o.Fields), has.share
+	d.KeepsImageVolumes, d.HasShares = keepsImageVolumes, has.share
 	var devices []string
 	if has.devices {
 		devices = devicePaths(o.Fields)

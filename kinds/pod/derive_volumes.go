@@ -14,14 +14,14 @@ import (
 )
 
 // deriveVolumes returns those derived fields of a pod that follow from its volumes. It must have one.
-func deriveVolumes(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
+func deriveVolumes(o *lifecycle.Object, needs []lifecycle.Need, c lifecycle.Cluster) (d derived) {
 	if Finished(o, c) {
 		d.FinishedWithVolumes, d.Home.Machine = true, codec.Some(rawField(o, "status.machine"))
 		return d
 	}
 
 	var volumes []volume.State
-	for _, need := range Volumes(o.Key, o.Fields) {
+	for _, need := range needs {
 		s, missing := findVolume(need, c)
 		if missing != "" {
 			d.Home.Missing = missing

@@ -249,7 +249,8 @@ var podFields = []api.Field{
 	{Path: "status.containers.*.overDisk", Type: api.TypeBool, Owner: LoopContainer,
 		Doc: "Whether the container exited because it exceeded resources.disk."},
 	{Path: "status.containers.*.unmounted", Type: api.TypeStrings, Owner: LoopContainer,
-		Doc: "The paths that the image declares as a VOLUME, and that have no mount. Their files are lost when the container restarts."},
+		Doc: "The paths that the image declares as a VOLUME, and that have no mount. Without defaults: docker, their files are lost " +
+			"when the container restarts."},
 	{Path: "status.mounted", Type: api.TypeStrings, Owner: LoopContainer,
 		Doc: "The volumes with which the containers were started."},
 	{Path: "status.confidential", Type: api.TypeBool, Owner: LoopContainer,

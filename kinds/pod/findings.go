@@ -108,11 +108,13 @@ func notices(o *lifecycle.Object) (list []finding.Finding) {
 	add(imageStale, StaleImages(o.Results["image"].Outputs)...)
 
 	status := o.Results["container"].Outputs
+	_, canKeep := ImageVolume(o.Key, o.Fields)
 	for name, c := range containerStatuses(status).All() {
-		if paths := c.Unmounted(); len(paths) > 0 {
+		hasDirectories := hasDockerDefaults(containersOf(o.Fields).Get(name))
+		if paths := c.Unmounted(); len(paths) > 0 && (!hasDirectories || !canKeep) {
 			when := "at each restart"
-			if hasDockerDefaults(containersOf(o.Fields).Get(name)) {
-				when = "when the pod moves or is replaced"
+			if hasDirectories {
+				when = "when the pod ends"
 			}
 			add(dataWithoutVolume, fmt.Sprintf("the image of container %s keeps data in %q, which is lost %s; "+
 				"save it with `peer cp`, and mount a volume there", name, paths, when))

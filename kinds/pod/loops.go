@@ -24,13 +24,14 @@ func Kind() lifecycle.Kind {
 		Sources: Sources,
 		Uses:    Effects,
 		Needs:   Volumes,
+		Implies: provideImageVolume,
 		Reserve: Reservation,
 		Unique:  alias.Unique,
 		Vet:     vet,
 		Kin:     Kin,
 
 		Exclusive: Published, Sharing: Sharing,
-		Explainer: explainer(),
+		Explainer: explainingImageVolume(explainer()),
 		Admission: lifecycle.Admission{Warn: warn, Privilege: foreignPorts},
 	}
 }

@@ -47,10 +47,18 @@ func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) s
 	return t.reason
 }
 
-// isSilent reports whether a pod's machine has been silent for its grace, and a majority of the voters, when asked, agrees.
+// isSilent reports whether a pod has to leave its machine, because that is silent.
 func isSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
+	if v.Member(machine).Alive || WaitsForMachine(o.Fields) || WaitsForImageVolume(o, v) {
+		return false
+	}
+	return hasBeenSilent(o, machine, v)
+}
+
+// hasBeenSilent reports whether a machine has been silent for a pod's grace, and a majority of the voters, when asked, agrees.
+func hasBeenSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
 	member := v.Member(machine)
-	if member.Alive || WaitsForMachine(o.Fields) {
+	if member.Alive {
 		return false
 	}
 	if due := graceEnd(o, member); v.Now().Before(due) {

@@ -37,7 +37,11 @@ func MoveOf(o *lifecycle.Object, c lifecycle.Cluster) (Move, bool) {
 
 	m := Move{Displacement: t.displacement, From: machineOf(o), InService: readyOn(o, machineOf(o))}
 	m.Declined = derivedOf[forSchedule](o).Standing == standingUnwanted && c.Done(o, "schedule")
-	m.Blocked = o.Results["schedule"].Phase == lifecycle.PhaseFailed || slices.ContainsFunc(volumeKeys(o), func(key api.Key) bool {
+	keys := volumeKeys(o)
+	if image, ok := imageVolumeOf(o, c); ok {
+		keys = append(keys, image.Key)
+	}
+	m.Blocked = o.Results["schedule"].Phase == lifecycle.PhaseFailed || slices.ContainsFunc(keys, func(key api.Key) bool {
 		v, ok := c.Object(key)
 		return ok && (v.Results["schedule"].Phase == lifecycle.PhaseFailed || v.Results["send"].Phase == lifecycle.PhaseFailed)
 	})
@@ -98,6 +102,10 @@ func mountsSharedVolume(o *lifecycle.Object) bool {
 	return slices.ContainsFunc(Volumes(o.Key, o.Fields), func(n lifecycle.Need) bool { return n.Fields == nil })
 }
 
+func belongsToDeployment(spec api.Fields) bool {
+	return strings.HasPrefix(fields.PodSpecParent(spec).Object(), "deployment/")
+}
+
 // deploymentOf returns the live deployment that has made a pod.
 func deploymentOf(o *lifecycle.Object, c lifecycle.Cluster) (*lifecycle.Object, bool) {
 	name := fields.PodSpecParent(o.Fields).Object()
@@ -128,7 +136,7 @@ func standIns(o *lifecycle.Object, c lifecycle.Cluster) (machines []string) {
 	}
 
 	parent, _ := deploymentOf(o, c)
-	replicas := fields.DeploymentStatus(parent.Results["pods"].Outputs).Replicas()
+	replicas := replicasOf(parent)
 	for _, sibling := range c.Children(parent, "deployment") {
 		if s := sibling.Object; s.Key != o.Key && fields.PodSpecParent(s.Fields).Slot() >= replicas {
 			machines = append(machines, machineOf(s))

@@ -22,8 +22,11 @@ func FeignsMount(o *lifecycle.Object, key api.Key, c lifecycle.Cluster) bool {
 
 // MountIsHearsay reports whether only a member says that one of a volume's users uses it, and not the pod's spec.
 func MountIsHearsay(o *lifecycle.Object, key api.Key) bool {
-	isKey := func(n lifecycle.Need) bool { return n.Key == key }
-	return o.Results["container"].Untrusted && volume.Is(key) && !slices.ContainsFunc(Volumes(o.Key, o.Fields), isKey)
+	if !o.Results["container"].Untrusted || !volume.Is(key) {
+		return false
+	}
+	image, _ := ImageVolume(o.Key, o.Fields)
+	return key != image && !slices.ContainsFunc(Volumes(o.Key, o.Fields), func(n lifecycle.Need) bool { return n.Key == key })
 }
 
 // vet implements [lifecycle.Kind.Vet]. On a member, a pod has an address from the member's prefix, or the one that a manager gave it.

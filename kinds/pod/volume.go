@@ -104,6 +104,16 @@ func addVolumes(
 		}
 		sortMounts(specs[i].Mounts)
 	}
+
+	// The runtime mounts the parts of the image volume.
+	key := ownVolume(in.Key, in.Fields, imageVolumeName)
+	if version, ok := r.Volumes[key.Name]; ok {
+		dir, err := h.Volumes().Use(ctx, in.ID, key, version)
+		if err != nil {
+			return nil, fmt.Errorf("mount %s: %w", key, err)
+		}
+		dirs = append(dirs, dir)
+	}
 	return dirs, nil
 }
 
@@ -126,9 +136,15 @@ var _ interface {
 // Users implements [volume.Pods].
 func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
 	for _, o := range c.Users(key) {
-		if o.Key.Kind == table.Name && !Finished(o, c) {
-			list = append(list, c.Cached(o, func() any { return asUser(o) }).(volume.User))
+		if o.Key.Kind != table.Name || Finished(o, c) {
+			continue
 		}
+
+		u := c.Cached(o, func() any { return asUser(o) }).(volume.User)
+		if image, ok := groupedImageVolume(o, c); ok {
+			u.Volumes = append(slices.Clip(u.Volumes), image)
+		}
+		list = append(list, u)
 	}
 	return list
 }
@@ -232,6 +248,9 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 		need.Slot, keys, runtime = int(spec.Parent().Slot()), append(keys, o.Key), cmp.Or(runtime, spec.Runtime())
 		need.Spread = spec.Spread()
 		maps.Insert(need.Require, spec.Require().All())
+		if spec.Parent().HasMachine() {
+			need.Require[sched.LabelHostname] = spec.Parent().Machine()
+		}
 		addExcluded(&need.Exclude, o.Fields)
 	}
 	for _, machine := range w.Avoid {
@@ -248,6 +267,9 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 	for _, o := range pods {
 		bar(v.Cluster(), o, machines)
 		keepApart(v, o, &need)
+		if _, ok := imageVolumeOf(o, v.Cluster()); ok { // it may have left a drained machine while the pod was stopped
+			keepTied(o, v.Cluster(), &need, machines)
+		}
 		if !w.IgnoreDevices {
 			requireDevices(v, o, &need)
 		}

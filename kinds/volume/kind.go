@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"maps"
 	"time"
 
 	"starling.dev/starling/api"
@@ -36,12 +37,12 @@ const long = 24 * time.Hour
 // Kind returns the kind Volume.
 func Kind(pods Pods) lifecycle.Kind {
 	return lifecycle.Kind{
-		Table: table,
+		Table: withImplicit(table),
 		Targets: []lifecycle.Target{{
 			Name: api.TargetReady, Goal: true,
 			Requires: []string{
 				StepHold, stepSchedule, stepSpread, stepLimit, stepSend, stepTransfer, StepCopy, stepCatchUp, stepPrefetch,
-				stepBackup, stepTimely,
+				stepBackup, stepTimely, stepInspect, stepOrphan,
 			},
 			Doc: "The data is where it should be, and so are its copies and backups.",
 		}},
@@ -49,8 +50,11 @@ func Kind(pods Pods) lifecycle.Kind {
 		Uses:  usesSecret,
 		Vet:   vet,
 		Derive: func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-			return codec.Encode(derive(groupOf(c, pods, o), o))
+			flat := codec.Encode(derive(groupOf(c, pods, o), o))
+			maps.Copy(flat, codec.Encode(orphanReads{Orphaned: isOrphaned(o, c)}))
+			return flat
 		},
+		Implies:   expire,
 		Explainer: explainer(pods),
 		Admission: admission(),
 	}
@@ -86,7 +90,7 @@ func scheduler(pods Pods) lifecycle.Loop {
 			Outputs:  codec.Paths[spreadStatus](),
 			Timeout:  5 * time.Second,
 			Decide:   inGroup(pods, (*group).spread),
-		}},
+		}, orphanStep()},
 	}
 }
 
@@ -147,7 +151,7 @@ func keeper() lifecycle.Loop {
 		Own:      claims,
 		Timeout:  long,
 		Do:       stephost.Do(transfer),
-	}}
+	}, inspectStep()}
 	steps = append(steps, syncSteps()...)
 	for i := range steps {
 		steps[i].Where, steps[i].Retry = lifecycle.OnMachine, lifecycle.Retry{Base: 250 * time.Millisecond, Max: 15 * time.Second}

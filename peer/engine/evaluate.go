@@ -74,6 +74,7 @@ func (e *reconciler) evaluate(t *tracked) {
 	for _, run := range eval.Run {
 		e.runner.run(t, snap, e.router.withRoutes(t, run, v), v)
 	}
+	e.supervisor.writeImplied(t, snap, v)
 	e.runner.release(t)
 	e.runner.tighten(t)
 	e.agenda.setTopics(t, e.topicsOf(t, v))

@@ -20,7 +20,11 @@ func (e *propagator) indexNeeds(t *tracked) {
 	if t.needs = nil; t.life == 0 || t.kind.Needs == nil {
 		return
 	}
-	for _, need := range append(t.kind.Needs(api.Key(t.ref), t.snap().Fields), pod.Mounted(t.snap())...) {
+	needs := append(t.kind.Needs(api.Key(t.ref), t.snap().Fields), pod.Mounted(t.snap())...)
+	if image, ok := pod.ImageVolume(api.Key(t.ref), t.snap().Fields); ok {
+		needs = append(needs, lifecycle.Need{Key: image})
+	}
+	for _, need := range needs {
 		topic := usersTopic(need.Key)
 		t.needs = append(t.needs, topic)
 		e.table.users.add(topic, t)

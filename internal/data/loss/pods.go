@@ -110,7 +110,7 @@ func (p *prediction) pods() {
 			p.say(about(o, Ends, "each machine has its own"))
 		case o.Fields.Has(pod.FieldTicket):
 			p.say(about(o, Ends, "this attempt of its job fails"))
-		case pod.HasVolumes(o.Fields):
+		case pod.HasVolumes(o.Fields), pod.WaitsForImageVolume(o, p.after):
 		case pod.WaitsForMachine(o.Fields):
 			p.say(about(o, Waits, "it has onLoss: wait"))
 		case !p.after.majority:

@@ -16,7 +16,7 @@ import (
 func (p *prediction) volumes() {
 	seen := map[api.Key]bool{}
 	for _, o := range p.after.Objects(volume.Key("", "").Kind) {
-		if o.Deleted || seen[o.Key] || !p.isLost(volume.Of(o).Claim.Machine) {
+		if o.Deleted || seen[o.Key] || !p.isLost(volume.Of(o).Claim.Machine) || pod.IsExpendable(o, p.after) {
 			continue
 		}
 

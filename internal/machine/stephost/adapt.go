@@ -88,8 +88,18 @@ func (a adapter) HasContainer(ctx context.Context, podID, container string) bool
 	return partOf[host.Lookup](a.Containers(), noRecords{}).HasContainer(ctx, podID, container)
 }
 
+func (a adapter) imageVolumes() host.ImageVolumes {
+	return partOf[host.ImageVolumes](a.Containers(), noRecords{})
+}
+
+func (a adapter) HasImageVolumes(podID string) bool { return a.imageVolumes().HasImageVolumes(podID) }
+
+func (a adapter) KeepImageVolumes(ctx context.Context, podID, dir string) error {
+	return a.imageVolumes().KeepImageVolumes(ctx, podID, dir)
+}
+
 func (a adapter) RemoveImageVolumes(podID string) error {
-	return partOf[host.ImageVolumes](a.Containers(), noRecords{}).RemoveImageVolumes(podID)
+	return a.imageVolumes().RemoveImageVolumes(podID)
 }
 
 func (a adapter) syncer() host.Syncer { return partOf[host.Syncer](a.Volumes(), noSync{}) }

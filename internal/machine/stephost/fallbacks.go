@@ -132,10 +132,12 @@ func (n noRefresh) Refresh(ctx context.Context, ref string) (digest, stale strin
 // noRecords keeps no notes and no directories, and finds no container. The log alone then says which digest a pod keeps.
 type noRecords struct{}
 
-func (noRecords) NoteImage(_, _, _, _ string)                       {}
-func (noRecords) NotedImage(_, _, _ string) string                  { return "" }
-func (noRecords) HasContainer(context.Context, string, string) bool { return false }
-func (noRecords) RemoveImageVolumes(string) error                   { return nil }
+func (noRecords) NoteImage(_, _, _, _ string)                            {}
+func (noRecords) NotedImage(_, _, _ string) string                       { return "" }
+func (noRecords) HasContainer(context.Context, string, string) bool      { return false }
+func (noRecords) HasImageVolumes(string) bool                            { return false }
+func (noRecords) KeepImageVolumes(context.Context, string, string) error { return nil }
+func (noRecords) RemoveImageVolumes(string) error                        { return nil }
 
 // noSync refuses synchronous volumes.
 type noSync struct{}

@@ -57,6 +57,8 @@ func (v PodSpec) HasMachineNames() bool { return api.Fields(v).Has("spec.machine
 func (v PodSpec) ExtraHosts() Map[[]string] {
 	return Map[[]string]{api.Fields(v), "spec.extraHosts", api.Fields.Strings}
 }
+func (v PodSpec) Disposable() bool    { return api.Fields(v).Bool("spec.disposable") }
+func (v PodSpec) HasDisposable() bool { return api.Fields(v).Has("spec.disposable") }
 func (v PodSpec) Exclude() Map[[]string] {
 	return Map[[]string]{api.Fields(v), "spec.exclude", api.Fields.Strings}
 }

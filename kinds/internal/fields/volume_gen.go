@@ -35,6 +35,8 @@ func (v VolumeSpec) Disposable() bool               { return api.Fields(v).Bool(
 func (v VolumeSpec) HasDisposable() bool            { return api.Fields(v).Has("spec.disposable") }
 func (v VolumeSpec) Owner() string                  { return api.Fields(v).String("spec.owner") }
 func (v VolumeSpec) HasOwner() bool                 { return api.Fields(v).Has("spec.owner") }
+func (v VolumeSpec) Implicit() bool                 { return api.Fields(v).Bool("spec.implicit") }
+func (v VolumeSpec) HasImplicit() bool              { return api.Fields(v).Has("spec.implicit") }
 
 // VolumeSpecSnapshots reads spec.snapshots.
 type VolumeSpecSnapshots api.Fields
