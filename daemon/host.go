@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/auth/keyproof"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alert"
+	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/oci"
 )
 
@@ -73,7 +74,10 @@ type machineHost struct {
 	pods     *placed.Pods
 }
 
-var _ stephost.Host = (*machineHost)(nil)
+var (
+	_ stephost.Host      = (*machineHost)(nil)
+	_ machine.ImageGiver = (*machineHost)(nil)
+)
 
 // Has implements stephost.Host. A part that this machine can't support says why in its own errors.
 func (*machineHost) Has(stephost.Part) bool { return true }
@@ -88,6 +92,15 @@ func (h *machineHost) Leases() host.Leases          { return h.leases }
 func (h *machineHost) Tunnels() host.Tunnels        { return h.tunnels }
 func (h *machineHost) CustomLoops() host.LoopCaller { return h.programs }
 func (h *machineHost) Data() host.Data              { return h.data }
+
+// HandOverImages implements machine.ImageGiver.
+func (h *machineHost) HandOverImages(ctx context.Context, machines []string) error {
+	needed, err := h.pods.NeededImages(ctx)
+	if err != nil {
+		return err
+	}
+	return h.runtime.Images().HandOver(ctx, needed, machines)
+}
 
 // Signal implements host.DataProvider.
 func (h *machineHost) Signal(ctx context.Context, podID, container, signal string) error {

@@ -49,6 +49,8 @@ type Session struct {
 
 	// movesNoTag makes a push name its image by the digest alone.
 	movesNoTag bool
+	// pushesBuild lets machines remove a pushed image once no revision needs it.
+	pushesBuild bool
 }
 
 // architecture returns that of the peer's machine.
@@ -95,6 +97,7 @@ func (s Session) build(ctx context.Context, spec compose.Build) (ref string, con
 	if s.movesNoTag, err = forkinfo.IsOrWas(ctx, s.Peer, spec.Namespace); err != nil { // its source may run the same tag, or follow it
 		return "", nil, err
 	}
+	s.pushesBuild = true
 	return s.send(ctx, spec.Image, func(archive string) (*image, error) { return b.produce(ctx, spec, archive) })
 }
 

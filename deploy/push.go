@@ -42,8 +42,12 @@ func (s Session) push(ctx context.Context, tag reference.NamedTagged, image *ima
 		return digest, err
 	}
 	raw, err := json.Marshal(manifest)
+	byTag := "/manifests/" + tag.Tag()
+	if s.pushesBuild {
+		byTag += "?build"
+	}
 	if err == nil && !s.movesNoTag {
-		_, err = r.call(ctx, http.MethodPut, "/manifests/"+tag.Tag(), bytes.NewReader(raw))
+		_, err = r.call(ctx, http.MethodPut, byTag, bytes.NewReader(raw))
 	}
 	if api.CodeOf(err) == api.Forbidden || (err == nil && s.movesNoTag) { // the spec names the digest, so the tag is only a convenience
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+hash(raw).String()+"?copy", bytes.NewReader(raw))

@@ -231,7 +231,8 @@ func TestWhyNamesATagThatHasMoved(t *testing.T) {
 
 	load(3, "2")
 	c.awaitRemark(t, "pod/behind", ref+" was loaded or pushed again")
-	c.must(t, 1, "restart", "behind")
+	says(t, c.must(t, 1, "why", "behind", "-o", "json"), "peer update pod/behind")
+	c.must(t, 1, "update", "pod/behind")
 	until(t, "the notice ends", func() bool {
 		why := c.ask(t, 1, "", "why", "behind", "-o", "json")
 		return why.code == 0 && !strings.Contains(why.out, "earlier image")

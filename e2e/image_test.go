@@ -76,3 +76,18 @@ func TestImagesGoWithTheirLastRev(t *testing.T) {
 		t.Errorf("the rollback runs\n%s", now)
 	}
 }
+
+// A job has no pod between its runs, so no move takes its image along.
+func TestADrainHandsOverTheImageOfAJob(t *testing.T) {
+	c := need(t)
+	const ref = "localhost/nightly:1"
+	c.remove(t, "job/nightly")
+	c.bring(t, 3, ref)
+	c.apply(t, 3, "alice", `{kind: Job, name: nightly, spec: {manual: true, containers: {app: {image: "`+ref+`", args: [--exit-after, 0s]}}}}`)
+
+	c.must(t, 3, "machine", "drain", "m3")
+	t.Cleanup(func() { c.must(t, 1, "machine", "resume", "m3") })
+	c.must(t, 3, "wait", "machine/m3", "--for", "drained")
+	c.must(t, 3, "image", "rm", ref)
+	c.must(t, 1, "job", "run", "nightly", "-f")
+}

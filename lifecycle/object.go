@@ -41,6 +41,14 @@ type Revisions struct {
 	Restores uint64
 }
 
+// Earlier returns the previous revision and the older ones, newest first.
+func (r Revisions) Earlier() []Revision {
+	if r.Previous == 0 {
+		return nil
+	}
+	return append([]Revision{{Number: r.Previous, Fields: r.Before}}, r.Older...)
+}
+
 // Revision is an earlier state of an object.
 type Revision struct {
 	Number uint64

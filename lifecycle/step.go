@@ -71,7 +71,7 @@ type Step struct {
 	// Portable lists the outputs that remain when the object leaves a machine with the rank member. They may be lies, so no step
 	// on the next machine may act on them.
 	Portable []string
-	// Lasting keeps the outputs of a deciding step when it is undone, unless the object is deleted.
+	// Lasting keeps the outputs of a step without an Undo when it is undone, unless the object is deleted.
 	Lasting bool
 	// Kept is the path of those outputs of a managing step that remain when it is undone. Optional.
 	//

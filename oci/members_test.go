@@ -177,6 +177,34 @@ func TestALeavingMachinePassesItsImagesOn(t *testing.T) {
 	}
 }
 
+func TestADrainHandsOverTheRecentImages(t *testing.T) {
+	first := newNode(t, "a")
+	unneeded, earlier, want := first.push(t, 1), first.push(t, 1), first.push(t, 1)
+	second := newNode(t, "b", member(t, first.Images().ForMembers()))
+	taker := member(t, second.Images().ForMembers())
+	first.knows(taker)
+
+	needed := imagestore.Needed{Recent: []string{"localhost/app:1", "localhost/app:1@" + earlier}}
+	if err := first.Images().HandOver(first.ctx, needed, []string{"silent"}); err == nil {
+		t.Error("the images count as handed over, although the only machine that stays is silent")
+	}
+	if err := first.Images().HandOver(first.ctx, needed, []string{taker.Host}); err != nil {
+		t.Fatal(err)
+	}
+
+	second.knows()
+	if _, err := second.Images().Collect(second.ctx, func(context.Context) (imagestore.Needed, error) { return needed, nil }, 0); err != nil {
+		t.Fatal(err)
+	}
+	second.resolves(t, want)
+	if _, err := second.Images().Ensure(second.ctx, "localhost/app@"+earlier); err != nil {
+		t.Error(err)
+	}
+	if _, err := second.Images().Ensure(second.ctx, "localhost/app@"+unneeded); err == nil {
+		t.Error("an image that nothing needs was handed over")
+	}
+}
+
 func TestANeededImageGetsASecondCopy(t *testing.T) {
 	first := newNode(t, "a")
 	want := first.push(t, 0)

@@ -15,7 +15,7 @@ import (
 // rollback to any of them pulls nothing.
 const keptRevs = 2
 
-// Roots holds the images that an object needs. All garbage collectors rely on it alone.
+// Roots holds the images that an object needs. Garbage collectors rely on it, and on [Core.RecentImages].
 type Roots struct {
 	// Images are the references in the specs of the kept revisions.
 	Images []string

@@ -17,7 +17,6 @@ import (
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/kinds/features"
-	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/registry"
@@ -99,7 +98,8 @@ func (w *writes) begin(req Write) *api.Error {
 
 // complete adds the fields and objects that edits imply.
 func (w *writes) complete(edits []Edit) ([]Edit, *api.Error) {
-	return w.withVolumes(withUpdates(w.c, withDefaults(w, w.expand(edits))))
+	edits = withUpdates(w.c, withDefaults(w, w.expand(edits)))
+	return w.withVolumes(withEndedPercentages(w.c, edits))
 }
 
 func (w *writes) newSet(req Write) (set [16]byte) {
@@ -194,20 +194,10 @@ func (w *writes) prepare(next preview, edit Edit) (crdt.Change, Outcome, *api.Er
 		outcome.Result = "changed"
 	}
 	ch.Ops = append(ch.Ops, registry.Ops(edits)...)
-	if exists && len(edits) > 0 && edit.Restores > 0 && podkind.RestoresDigests(w.c.Cluster(nil)) {
+	if exists && len(edits) > 0 && edit.Restores > 0 {
 		ch.Ops = append(ch.Ops, kind.RestoreOps(edit.Restores)...)
 	}
-	outcome.Warnings = withheld(kind.Rollout, edit.Key, current, edits)
 	return ch, outcome, nil
-}
-
-// withheld warns if no child gets a change, because an earlier rollout was aborted.
-func withheld(r *lifecycle.Rollout, key api.Key, current api.Fields, edits []api.FieldDiff) []string {
-	if r == nil || current[r.Percent] != "0" || slices.ContainsFunc(edits, func(e api.FieldDiff) bool { return e.Path == r.Percent }) ||
-		!slices.ContainsFunc(edits, func(e api.FieldDiff) bool { return r.Covers(e.Path) }) {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s is rolled out to 0%%, so no pod gets this change; `peer roll %[1]s 100%%` rolls it out", key)}
 }
 
 // known refuses objects of unknown kinds, and new objects of a deleted Kind.

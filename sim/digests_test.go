@@ -101,21 +101,24 @@ func TestRollbackRestoresTheDigest(t *testing.T) {
 	}
 }
 
-func TestRollbackUndoesTheImageOfARestart(t *testing.T) {
+func TestARestartAndAStartKeepTheDigest(t *testing.T) {
 	for _, kind := range []string{"Deployment", "Pod"} {
 		t.Run(kind, func(t *testing.T) {
 			w := newTagged(t, kind)
 			first := w.spec("", "args: [one],")
 			w.edit(first)
-			w.edit(w.spec("", "args: [two],"))
 			w.pushes++
 			w.restartAll()
-			w.want("after a restart", "1")
+			w.want("after a restart", "0")
 
-			w.rollBack(1, first)
-			w.want("after a rollback", "0")
-			w.restartAll()
-			w.want("after another restart", "1")
+			w.edit(patchOf(first.Key, "lifecycle.target", api.Str(api.TargetStopped)))
+			w.edit(patchOf(first.Key, "lifecycle.target", api.Str(api.TargetReady)))
+			w.want("after a stop and a start", "0")
+
+			w.edit(patchOf(first.Key, "lifecycle.target", api.Str(api.TargetStopped)))
+			w.edit(w.spec("", "args: [two],"))
+			w.edit(patchOf(first.Key, "lifecycle.target", api.Str(api.TargetReady)))
+			w.want("after an edit during a stop", "0")
 		})
 	}
 }
@@ -132,7 +135,7 @@ func TestAllPodsOfARevisionRunOneDigest(t *testing.T) {
 	w.restartAll()
 	w.pushes++
 	w.edit(w.spec("replicas: 5,", "args: [x],"))
-	w.want("after restarting all and scaling", "1", "1", "1", "1", "1")
+	w.want("after restarting all and scaling", "0", "0", "0", "0", "0")
 }
 
 func TestPodsAgreeAlthoughTheTagMovesWhileTheyPull(t *testing.T) {
@@ -175,17 +178,6 @@ func TestAnEditRightAfterARollbackKeepsItsDigest(t *testing.T) {
 	w.runFor(20 * time.Millisecond)
 	w.edit(w.spec("", "refresh: a, args: [x],"))
 	w.want("after both", "0")
-}
-
-func TestPlanNoticesAPodWithAnotherImage(t *testing.T) {
-	w := newTagged(t, "Deployment")
-	w.edit(w.spec("replicas: 2,", ""))
-	w.pushes++
-	w.edit(peer.Edit{Kind: peer.EditPatch, Key: w.machines[0].core.Objects("Pod")[1].Key, Fields: api.Fields{"lifecycle.restart": "1"}})
-	w.want("after the restart of one pod", "0", "1")
-
-	w.checkPlan(w.spec("replicas: 2, labels: {tier: x},", ""))
-	w.want("after the next rollout", "0", "0")
 }
 
 // In this seed, a pod starts on both sides of a partition, and its tag moves in between.

@@ -72,6 +72,13 @@ func (f *following) Head(context.Context, string) (string, error) {
 	return f.digest(f.build), nil
 }
 
+func (f *following) LoadedDigest(_ context.Context, tag string) string {
+	if tag != builtTag {
+		return ""
+	}
+	return f.digestOf(tag)
+}
+
 func (f *following) IsCopy(context.Context, string, string, string) (bool, error) { return false, nil }
 
 func (f *following) Configs(_ context.Context, _, digest string, architectures []string) (map[string]string, error) {

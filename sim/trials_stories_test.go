@@ -179,18 +179,19 @@ func TestATrialGoesOnAfterAStop(t *testing.T) {
 	s.wantConverged(true)
 }
 
-// The data may have been migrated or restored meanwhile.
-func TestAnEditDuringAStopStartsNoEarlierRevision(t *testing.T) {
-	for _, second := range []string{"localhost/hello:2", specs.ImageCrash} {
+// A person may have stopped the deployment to keep two revisions apart. If the new one fails, the last that has passed is still known.
+func TestAnEditDuringAStopStartsFirstAndCanGoBack(t *testing.T) {
+	for second, want := range map[string]string{"localhost/hello:2": "2 2", specs.ImageCrash: "1 1"} {
 		s := newScenario(t, 3, appWith("replicas: 2, "+plain))
 		s.write(s.machines[0], imageEdit(second))
+		s.runFor(time.Minute)
 		s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetStopped)))
 		s.write(s.machines[0], imageEdit(specs.ImageMissing))
 		s.write(s.machines[0], patchOf(appKey, "lifecycle.target", api.Str(api.TargetReady)))
 		s.wantRevisions("3 3")
 
 		s.runFor(5 * time.Minute)
-		s.wantRevisions("3 3")
+		s.wantRevisions(want)
 	}
 }
 

@@ -141,7 +141,7 @@ func TestARestartIsNoUpdate(t *testing.T) {
 	f.apply(at, follower("web", `update: {schedule: "@daily", mode: report},`, ""))
 	f.after(1, 1, []int{0})
 	restart(3)
-	f.after(1, 1, []int{1})
+	f.after(1, 1, []int{0})
 }
 
 func TestAStaleMirrorDowngradesNothing(t *testing.T) {

@@ -49,15 +49,3 @@ func TestWhyNamesThePodsOfACanary(t *testing.T) {
 		}
 	}
 }
-
-func TestWhyNamesPodsThatRunDifferentBuilds(t *testing.T) {
-	w := newTagged(t, "Deployment")
-	w.edit(w.spec("replicas: 2,", ""))
-	s := scenario{World: w.World, t: t}
-	says(t, s.why(w.machines[0], "deployment/web"), "!ImagesDiffer")
-
-	w.pushes++
-	w.restart(w.machines[0].core.Objects("Pod")[0])
-	w.want("after one pod's restart", "0", "1")
-	says(t, s.why(w.machines[0], "deployment/web"), "notice ImagesDiffer", "`peer restart deployment/web`")
-}

@@ -72,23 +72,29 @@ func TestARestoreIsConfirmedOnceNoPodIsLeft(t *testing.T) {
 	}
 }
 
-func TestAStopKeepsOnlyAnUnfinishedTrial(t *testing.T) {
+func TestAStartKeepsDigestsAndTrialAndUnlessEditedTheProofs(t *testing.T) {
 	for _, tt := range []struct {
-		name   string
-		trial  trial
-		newest int64 // at the start
-		want   bool
+		name       string
+		newest     int64 // at the start
+		pins       []string
+		wantProofs int
 	}{
-		{"at rest", trial{ID: "t", Passed: 2, Complete: now}, 3, false},
-		{"the first revision", trial{ID: "t"}, 3, false},
-		{"in a rollout", trial{ID: "t", Passed: 2, Deadline: now.Add(time.Minute)}, 3, true},
-		{"after a failure", trial{ID: "t", Complete: now, Failure: "it crashes"}, 3, true},
-		{"edited during the stop", trial{ID: "t", Passed: 2}, 4, false},
+		{"unchanged", 3, nil, 1},
+		{"another revision", 4, nil, 0},
+		{"other values", 3, []string{"config/c@1"}, 0},
 	} {
-		last := status{Newest: 3, Trial: tt.trial, Ties: map[string][]string{"m1": {"0"}}}
-		got := unlessSuperseded(keptOverStop(last), tt.newest)
-		if (got.Trial.ID != "") != tt.want || !got.Trial.Deadline.IsZero() || len(got.Ties) != 1 {
-			t.Errorf("%s: the start finds %+v; want the ties, no deadline, and the trial: %t", tt.name, got, tt.want)
+		last := status{
+			Newest: 3, Trial: trial{ID: "t", Passed: 2, Deadline: now.Add(time.Minute)}, Ties: map[string][]string{"m1": {"0"}},
+			Digests: map[string]map[int64][]string{"app": {3: {"web:1", "", "sha256:a"}}},
+		}
+		last.Proofs.Value = proofs{"old"}
+
+		got := resumed(keptOverStop(last), tt.newest, tt.pins)
+		if got.Trial.Passed != 2 || !got.Trial.Deadline.IsZero() || len(got.Ties) != 1 || len(got.Digests) != 1 {
+			t.Errorf("%s: the start finds %+v; want the ties, the digests, and the trial without a deadline", tt.name, got)
+		}
+		if len(got.Proofs.Value) != tt.wantProofs {
+			t.Errorf("%s: the start finds the proofs %v, want %d", tt.name, got.Proofs.Value, tt.wantProofs)
 		}
 	}
 }

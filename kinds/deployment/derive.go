@@ -30,10 +30,11 @@ func currentPods(o *lifecycle.Object, c lifecycle.Cluster) []lifecycle.ChildStat
 
 // derive returns the derived reads of a deployment with some pods.
 func derive(o *lifecycle.Object, pods []lifecycle.ChildState, c lifecycle.Cluster) derived {
-	last := unlessSuperseded(codec.Decode[status](o.Results[StepPods].Outputs), int64(o.Revisions.Newest))
+	pins := pinsOf(o.Key.Namespace, o.Fields, c)
+	last := resumed(codec.Decode[status](o.Results[StepPods].Outputs), int64(o.Revisions.Newest), pins.Value)
 	d := deriver{object: o, spec: fields.DeploymentSpec(o.Fields), last: last, pods: pods, cluster: c}
 
-	out := derived{Revisions: d.revisions(), Restore: workload.RestoreOf(o, c), Machines: d.perMachine()}
+	out := derived{Revisions: d.revisions(pins), Restore: workload.RestoreOf(o, c), Machines: d.perMachine()}
 	if out.Revisions.canRollBack() {
 		out.Alarm = workload.Alarm(c, last.Trial.Deadline)
 	}
@@ -51,9 +52,9 @@ func derive(o *lifecycle.Object, pods []lifecycle.ChildState, c lifecycle.Cluste
 	return out
 }
 
-func (d deriver) revisions() revisions {
+func (d deriver) revisions(pins codec.Optional[[]string]) revisions {
 	o := d.object
-	r := revisions{Newest: int64(o.Revisions.Newest), Pins: pinsOf(o.Key.Namespace, o.Fields, d.cluster), AwaitedJob: d.awaitedJob()}
+	r := revisions{Newest: int64(o.Revisions.Newest), Pins: pins, AwaitedJob: d.awaitedJob()}
 
 	passed := d.last.passedBefore(r.Newest)
 	if byPods := d.passedByPods(); byPods > passed {

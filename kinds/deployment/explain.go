@@ -113,7 +113,7 @@ func ended(pods backend.Pods) bool {
 	return true
 }
 
-// mixedImages reports pods of one revision that run different images. A restart of one pod resolves its tags again.
+// mixedImages reports pods of one revision that run different images.
 func mixedImages(key api.Key, pods backend.Pods) []finding.Finding {
 	digest := func(o *lifecycle.Object, container string) string {
 		return fields.PodStatus(o.Results["image"].Outputs).Images().Get(container)
@@ -131,7 +131,7 @@ func mixedImages(key api.Key, pods backend.Pods) []finding.Finding {
 				Sentence: fmt.Sprintf("%s and %s run different builds of %s, because that tag has moved between their starts",
 					first.Key, o.Key, container.Image()),
 				Remedy: finding.Run("Give each build a tag of its own. %s makes all pods run the build that has the tag now.",
-					"peer restart "+key.String()),
+					"peer update "+key.String()),
 			}}
 		}
 	}

@@ -3,7 +3,6 @@ package deployment
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/digests"
@@ -15,26 +14,15 @@ import (
 // images are the digests that belong to a deployment's revisions.
 type images struct {
 	History *digests.History
-	// Locked is true if pods get the digests of their revisions. UnlockedUpTo is [status.UnlockedUpTo].
-	Locked       bool
-	UnlockedUpTo int64
 	// Outdated has the slots whose pods have the newest template, but run another image.
 	Outdated map[int]bool
 }
 
 // recordImages adds the digests that the pods run to the history, and finds the pods that must change to those of their revision.
 func recordImages(s state, t *templates) images {
-	im := images{History: digests.Load(s.Last.Digests), Locked: s.AllLockDigests, Outdated: map[int]bool{}}
-	switch {
-	case !im.Locked:
-		im.UnlockedUpTo = s.Revisions.Newest
-	case s.Last.UnlockedUpTo.Present:
-		im.UnlockedUpTo = s.Last.UnlockedUpTo.Value
-	default:
-		im.UnlockedUpTo = s.Last.Newest
-	}
+	im := images{History: digests.Load(s.Last.Digests), Outdated: map[int]bool{}}
 	if s.Restores > 0 {
-		im.restore(t.get(t.Newest), s.Restores)
+		im.History.Restore(t.get(t.Newest).Spec, s.Revisions.Newest, s.Restores)
 	}
 
 	readyPods, allReady := map[int64][]slot{}, true // by revision
@@ -53,15 +41,6 @@ func recordImages(s state, t *templates) images {
 		im.recordRevision(s, t, revision, readyPods[revision], allReady && len(readyPods) == 1)
 	}
 	return im
-}
-
-// restore gives the newest revision the digests of the one that it rolls back to, unless it has its own by now.
-func (im images) restore(newest template, restored int64) {
-	for _, container := range fields.PodSpec(newest.Spec).Containers().Keys() {
-		if source := digests.SourceOf(newest.Spec, container); !im.History.Has(container, newest.Revision) {
-			im.History.Record(container, newest.Revision, source, im.History.Lookup(container, restored, source))
-		}
-	}
 }
 
 // recordRevision handles the ready pods of one revision. all is true if the deployment has no other pods.
@@ -87,20 +66,17 @@ func (im images) recordRevision(s state, t *templates, revision int64, pods []sl
 			}
 			agree = agree && !im.Outdated[p.Index] && details.Digests[container] == digest
 		}
-		if agree { // also after `peer restart` has resolved the tag again in each pod
+		if agree {
 			im.History.Record(container, revision, source, digest)
 		}
 	}
 }
 
-// mayCorrect reports whether a pod of the newest revision is updated for running another digest. The end of a rollout is final, and so
-// is a person's restart of the pod.
+// mayCorrect reports whether a pod of the newest revision is updated for running another digest. The end of a rollout is final.
 func (im images) mayCorrect(s state, newest template, p podDetails, container string) bool {
-	refresh := refreshPath(container)
+	refresh := digests.RefreshPath(container)
 	ended := !s.Last.Trial.Complete.IsZero() && s.Last.Newest == newest.Revision
-	restarted := p.Restarted && p.Revision == newest.Revision
-	return newest.Revision > im.UnlockedUpTo && !ended && !restarted &&
-		p.Spec[refresh] != im.podSpec(newest)[refresh] // otherwise an update would write nothing
+	return !ended && p.Spec[refresh] != im.podSpec(newest)[refresh] // otherwise an update would write nothing
 }
 
 // markOutdated gives the outdated pods a template that no revision has, so that the rollout updates them.
@@ -115,21 +91,7 @@ func (im images) markOutdated(slots []slot) []slot {
 }
 
 // podSpec returns the spec of a template's pods, with the digests that are known.
-func (im images) podSpec(t template) api.Fields {
-	spec := t.Spec.Clone()
-	for _, container := range fields.PodSpec(spec).Containers().Keys() {
-		source := digests.SourceOf(spec, container)
-		digest := im.History.Lookup(container, t.Revision, source)
-		if im.Locked && digest != "" && !strings.Contains(source.Image, "@") {
-			spec[refreshPath(container)] = api.Str(digests.Lock(source.Refresh, t.Revision, digest))
-		}
-	}
-	return spec
-}
-
-func refreshPath(container string) string {
-	return api.Join("spec", "containers", container, "refresh")
-}
+func (im images) podSpec(t template) api.Fields { return im.History.Locked(t.Spec, t.Revision) }
 
 // stored returns the digests for the status. A revision that has failed keeps none, so that a retry resolves its tags again.
 func (im images) stored(s state, trial trial) digests.Stored {

@@ -74,7 +74,7 @@ func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 // managePods implements [lifecycle.Step.Manage].
 func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
 	s := stateOf(in)
-	s.Last = unlessSuperseded(s.Last, s.Revisions.Newest)
+	s.Last = resumed(s.Last, s.Revisions.Newest, s.Revisions.Pins.Value)
 	if s.Restore.Pending() {
 		return halt(s).Encode()
 	}

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
-	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -29,8 +28,8 @@ type lookups struct {
 	// A deployment's first pods prove their template so. So do those of version 0.3.0, which records no proofs.
 	ProvenAtRest hash
 
-	// These are features that all peers must know: digests in the specs of pods, proofs, and [status.Next].
-	AllLockDigests, AllReportProofs, AllDrainAhead bool
+	// These are features that all peers must know: proofs, and [status.Next].
+	AllReportProofs, AllDrainAhead bool
 }
 
 // podDetails are the lookups about one pod.
@@ -40,8 +39,6 @@ type podDetails struct {
 	// Digests are the images that its containers have resolved. Untrusted is true if a member did that, and not a manager.
 	Digests   map[string]string
 	Untrusted bool
-	// Restarted is true if a person has restarted it, which resolves its tags again.
-	Restarted bool
 	// Crashed is true if one of its containers has failed before.
 	Crashed bool
 	// Unsteady is true if it serves, but has yet to pass a probe, or has just started. Unlike [podState.Proving], it is always known.
@@ -60,7 +57,6 @@ func lookUp(o *lifecycle.Object, s state, c lifecycle.Cluster) lookups {
 		OlderSpec:    func(revision int64) api.Fields { return olderSpec(o, revision, c) },
 		ProvenAtRest: provenAtRest(o, c.Now()),
 
-		AllLockDigests:  digests.Supported(c),
 		AllReportProofs: features.Behind(c, features.Orderly) == "",
 		AllDrainAhead:   features.Behind(c, features.Scale) == "",
 	}
@@ -85,7 +81,6 @@ func detailsOf(p *lifecycle.Object, serving bool, c lifecycle.Cluster) podDetail
 		Revision:  parentOf(p).Revision(),
 		Digests:   maps.Collect(fields.PodStatus(image.Outputs).Images().All()),
 		Untrusted: image.Untrusted,
-		Restarted: fields.PodLifecycle(p.Fields).Restart() != 0,
 		Unsteady:  serving && (!warmUpEnd(p, c.Now()).IsZero() || !pod.PassedProbes(p)),
 		Absent:    isAbsent(p, c),
 	}

@@ -24,9 +24,6 @@ type status struct {
 
 	// Digests are the images that each revision has run.
 	Digests digests.Stored `path:"status.loops.deployment.digests"`
-	// UnlockedUpTo is the last revision that began before all peers understood locked digests. Its pods may run different ones, and
-	// must not restart because of an upgrade.
-	UnlockedUpTo codec.Optional[int64] `path:"status.loops.deployment.exempt"`
 
 	Scale scaleStatus `path:"status.loops.deployment.scale"`
 	// Verdict is the last rollback for failed requests.
@@ -47,7 +44,7 @@ type status struct {
 	Next []string `path:"status.loops.deployment.next"`
 	// Proofs are the proven templates that pods have, or may get.
 	Proofs codec.Optional[proofs] `path:"status.loops.deployment.proofs"`
-	// Suspended is true if a stop has kept the trial; see [keptOverStop].
+	// Suspended is true from a stop to the next decision; see [keptOverStop].
 	Suspended bool `path:"status.loops.deployment.suspended"`
 }
 

@@ -26,9 +26,8 @@ func summarize(s state, c conclusions, now time.Time) status {
 		Proofs:   codec.Some(c.Proofs),
 		Next:     nextPods(s, c),
 
-		Digests:      c.Images.stored(s, c.Trial),
-		UnlockedUpTo: codec.Some(c.Images.UnlockedUpTo),
-		Scale:        decideScale(s, now),
+		Digests: c.Images.stored(s, c.Trial),
+		Scale:   decideScale(s, now),
 
 		Turns:      listTurns(s.Slots),
 		StuckSince: stuckSince(s.Last, c.Turns, now),

@@ -39,7 +39,7 @@ var updateFields = []api.Field{
 var fieldUpdated = api.Field{
 	Path: update.Images + ".*", Type: api.TypeString, Since: features.Hosting,
 	Doc: "The container's image with the digest of its last update. An apply keeps it, unless the container gets another image or " +
-		"refresh. It also outlasts `peer restart`, the removal of spec.update, and a deletion.",
+		"refresh. It also outlasts the removal of spec.update, and a deletion. Undoing a deletion writes it, too.",
 }
 
 var updateGroups = []api.Group{
@@ -83,7 +83,7 @@ func checkUpdate(f api.Fields, add api.Report) {
 
 // followsNothing warns if spec.update has no effect.
 func followsNothing(r lifecycle.Edited) []string {
-	hasTag := func(container string) bool { return update.Tag(r.After, container) != "" }
+	hasTag := func(container string) bool { return update.IsInRegistry(update.Tag(r.After, container)) }
 	containers := fields.PodSpec(r.After).Containers().Keys()
 	if r.Key.Kind != table.Name || !r.Given.Has(update.FieldSchedule) || slices.ContainsFunc(containers, hasTag) {
 		return nil

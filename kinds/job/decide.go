@@ -55,6 +55,7 @@ func (c *clock) reached(t time.Time) bool {
 func summarize(s state, runs []run, times timetable, c *clock) status {
 	out := status{
 		Runs: map[string]runStatus{}, Next: times.next, Skipped: times.skipped, Wake: c.wake, FailedAt: s.Last.FailedAt,
+		Digests: s.Images.Store(api.Fields(s.Spec)),
 		Seen: triggers{
 			Revision: max(s.Revision, s.Last.Seen.Revision), Requests: max(s.Requests, s.Last.Seen.Requests), Schedule: times.schedule,
 		},

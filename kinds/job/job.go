@@ -42,7 +42,8 @@ var table = api.Table{
 	Name: "Job", Plural: "jobs", Namespaced: true, RunsToEnd: true, Aliases: []string{"cronjob", "cj"},
 	Doc: "A Job runs pods to their end. Without a schedule, it runs when it is created, and when the spec of its pods changes. " +
 		"The voters let each attempt start once, so it needs a majority of them. It can start twice only if the set of voters changes " +
-		"before any reachable machine has heard of the first start. The pods of the last three runs are kept, with their logs.",
+		"before any reachable machine has heard of the first start. The pods of the last three runs are kept, with their logs. " +
+		"All runs keep the digests of the first, until an update, or until a container gets another image or refresh.",
 	Fields: slices.Concat([]api.Field(own), updateFields, podset.Fields(unused...), statusFields),
 	Groups: append(podset.Groups(unused...), []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write: the spec of a pod, and when and how often it runs."},
@@ -100,7 +101,7 @@ var own = podset.Own{
 // updateFields are not among the job's own fields, since a new image makes it run.
 var updateFields = []api.Field{
 	{Path: update.Images + ".*", Type: api.TypeString, Since: features.Projects,
-		Doc: "The container's image with the digest of its last update. Runs use it, and don't look the tag up. An apply keeps it, " +
+		Doc: "The container's image with the digest of its last update. An apply keeps it, " +
 			"unless the container gets another image or refresh."},
 	{Path: update.Original + ".*", Type: api.TypeString, Since: features.Projects,
 		Doc: "The image that the project ran before the container's first update. A rollback to that time gives it to the job."},

@@ -59,7 +59,7 @@ func isRetryDue(ended time.Time, attempt int64, c *clock) bool {
 }
 
 func newPod(s state, run string, index, attempt int64) lifecycle.Child {
-	spec, t := podSpec(api.Fields(s.Spec)), ticket(run, index, attempt)
+	spec, t := s.Images.Locked(podSpec(api.Fields(s.Spec)), s.Revision), ticket(run, index, attempt)
 	spec[pod.FieldTicket] = api.Str(t)
 	if s.Pins != "" {
 		spec[pod.FieldPins] = string(s.Pins)

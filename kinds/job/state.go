@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/podset"
@@ -21,6 +22,8 @@ type state struct {
 	reads
 	// Last is the status that the last decision has recorded.
 	Last status
+	// Images are the digests of the revisions. They are no reads, since only a new pod needs them.
+	Images digests.History
 
 	// These look up the causes of a failure, for its message. KillReason returns why a pod was killed, or "". StuckPod returns a pod
 	// of a run that can't start, and why.
@@ -88,6 +91,8 @@ type status struct {
 	Wake time.Time `path:"status.wake"`
 	// FailedAt is when a run last failed.
 	FailedAt time.Time `path:"status.loops.job.failed"`
+	// Digests are the images that each revision has run.
+	Digests digests.Stored `path:"status.loops.job.digests"`
 	// HaltedFor is the ID of the restore for which all pods have stopped. The volumes wait for it.
 	HaltedFor string `path:"status.loops.job.halted"`
 }

@@ -29,7 +29,8 @@ func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
 		Table: table,
 		Targets: []lifecycle.Target{
-			{Name: api.TargetDrained, Goal: true, Requires: []string{"ready"}, Doc: "The machine runs no pods and accepts none."},
+			{Name: api.TargetDrained, Goal: true, Requires: []string{"ready"},
+				Doc: "The machine runs no pods and accepts none. Other machines have the images that workloads need."},
 		},
 		Loops:  []lifecycle.Loop{inventory(), runtime(), wireGuard(), routes(), readiness()},
 		Derive: derive,
@@ -42,17 +43,19 @@ func Kind() lifecycle.Kind {
 // derive adds the routes only while a peer of an earlier release expects them among the reads of the step routes. Each join and each
 // move of a pod then makes every machine write a result. Otherwise the engine passes them to the step as it runs it.
 func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	listing := deriveListing(o, c)
+	derived := api.Fields{}
+	maps.Copy(derived, deriveListing(o, c))
+	maps.Copy(derived, deriveHandover(o, c))
 	if features.Behind(c, features.Scale) == "" {
-		return listing
+		return derived
 	}
 
 	routes := c.Routes(o.Key.Name)
-	if listing == nil {
+	if len(derived) == 0 {
 		return routes // without a copy
 	}
-	maps.Copy(listing, routes)
-	return listing
+	maps.Copy(derived, routes)
+	return derived
 }
 
 // inventory reports the machine's hardware, software and addresses.
@@ -261,7 +264,7 @@ func readiness() lifecycle.Loop {
 			Outputs:  []string{"status.ready"},
 			Timeout:  5 * time.Second,
 			Decide:   machineReady,
-		}, unlisted()},
+		}, unlisted(), handover()},
 	}
 }
 

@@ -84,8 +84,7 @@ func TestErrorsSayWhere(t *testing.T) {
 	}
 }
 
-// A pod keeps its image when its peer restarts. A restart of the pod resolves the tag again.
-func TestRestartTakesARebuiltTag(t *testing.T) {
+func TestOnlyARefreshTakesARebuiltTag(t *testing.T) {
 	h := kindtest.NewHost()
 	in := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"shop:1"`, "lifecycle.restart": "0"})
 	run := func() string {
@@ -103,8 +102,12 @@ func TestRestartTakesARebuiltTag(t *testing.T) {
 		t.Errorf("the pod ran %s, and runs %s though nobody asked for it", first, again)
 	}
 	in.Fields["lifecycle.restart"] = "1"
-	if restarted := run(); restarted != first+"-again" {
+	if restarted := run(); restarted != first {
 		t.Errorf("after a restart it runs %s", restarted)
+	}
+	in.Fields["spec.containers.app.refresh"] = `"now"`
+	if refreshed := run(); refreshed != first+"-again" {
+		t.Errorf("after a refresh it runs %s", refreshed)
 	}
 }
 

@@ -77,7 +77,8 @@ type forAddress struct {
 type forImage struct {
 	// RestoredDigests are those that the containers ran in the revision that a rollback has just restored.
 	RestoredDigests map[string]string `path:"restored"`
-	// FollowsUpdates is true for a restarted pod whose deployment has automatic updates. These choose its images, after snapshots.
+	// FollowsUpdates is true for a restarted pod whose deployment has automatic updates. No decision uses it. It stays among the
+	// reads, since peers of version 0.4.0 hash it.
 	FollowsUpdates bool `path:"follows"`
 }
 

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -61,42 +62,33 @@ type imageState struct {
 	LastDigest, LastStale string
 	// Restored is the digest that the container ran in the revision of a rollback, or "".
 	Restored string
-	// FollowsUpdates is true if automatic updates choose its image, so that a restart must not.
-	FollowsUpdates bool
 }
 
 // imageStates returns the state of each container, sorted by name.
 func imageStates(r imageReads, last imageOutputs) (list []imageState) {
-	for name, c := range r.Spec.Containers().All() {
+	spec := api.Fields(r.Spec).Clone()
+	update.Resolve(spec)
+
+	for name, c := range containersOf(spec).All() {
 		list = append(list, imageState{
 			Container: name,
 			Wanted:    resolution{image: c.Image(), restart: r.Restart, refresh: c.Refresh()},
 			Last:      parseResolution(last.Resolved[name]), LastDigest: last.Digests[name], LastStale: last.Stale[name],
-			Restored: r.RestoredDigests[name], FollowsUpdates: r.FollowsUpdates && update.Tag(api.Fields(r.Spec), name) != "",
+			Restored: r.RestoredDigests[name],
 		})
 	}
 	return list
 }
 
-// knownDigest returns the digest that a container has to run, or "" if its tag must be resolved. A pod that has only
-// moved, or whose peer was restarted, keeps its image. A restart of the pod itself resolves the tag again, unless updates follow that.
+// knownDigest returns the digest that a container has to run, or "" if its tag must be resolved. Only another image or refresh does that.
 func (s imageState) knownDigest() string {
-	wanted := s.Wanted
-	if s.FollowsUpdates {
-		wanted.restart = s.Last.restart
-	}
-
 	switch {
 	case s.Restored != "":
 		return s.Restored
-	case wanted == s.Last:
+	case s.Wanted.image == s.Last.image && s.Wanted.refresh == s.Last.refresh:
 		return s.LastDigest
-	case wanted.image == s.Last.image && wanted.refresh == s.Last.refresh: // the pod was restarted
-		return ""
-	case s.Last.image == "" && wanted.restart != 0: // the locked image may be gone from its registry
-		return ""
 	}
-	return wanted.lockedDigest()
+	return s.Wanted.lockedDigest()
 }
 
 // expectedDigest returns the digest that a plan assumes, or "" if only the pull can tell.
@@ -157,25 +149,47 @@ func followsUpdates(o *lifecycle.Object, c lifecycle.Cluster) bool {
 }
 
 // forLostDigest returns a remedy if the message of a failed pull names a digest that the pod has kept for a tag.
-func forLostDigest(c lifecycle.Cluster, o *lifecycle.Object, message string) (finding.Remedy, bool) {
-	const advice = "The app keeps the digest that it ran before. Load exactly that image, or switch to the tag's current one"
-	for container, spec := range containersOf(o.Fields).All() {
-		if !strings.Contains(message, " "+spec.Image()+"@") {
-			continue
+func forLostDigest(o *lifecycle.Object, message string) (finding.Remedy, bool) {
+	const advice = "The app keeps the digest that it ran before. Load exactly that image, or switch to the tag's current one with %s."
+	for _, spec := range containersOf(o.Fields).All() {
+		if strings.Contains(message, " "+spec.Image()+"@") {
+			return finding.Run(advice, "peer update "+Owner(o)), true
 		}
-
-		_, inDeployment := deploymentOf(o, c)
-		canRestart := inDeployment || !fields.PodSpec(o.Fields).Parent().HasObject()
-		if canRestart && !followsUpdates(o, c) && derivedOf[forImage](o).RestoredDigests[container] == "" {
-			return finding.Run(advice+" with %s.", "peer restart "+Owner(o)), true
-		}
-		return finding.Run(advice+": give "+containerPath(container)+".refresh a new value with %s.", "peer edit "+Owner(o)), true
 	}
 	return finding.Remedy{}, false
 }
 
-// RestoresDigests reports whether all peers of a cluster can restore the digests of a revision.
-func RestoresDigests(c lifecycle.Cluster) bool { return digests.Supported(c) }
+// ResolvedDigest returns the digest that a pod has got for the current image of a container, or "". It does not believe a member's report.
+func ResolvedDigest(p *lifecycle.Object, container string) string {
+	pulled := p.Results["image"]
+	out := codec.Decode[imageOutputs](pulled.Outputs)
+	if pulled.Untrusted || parseResolution(out.Resolved[container]).source() != digests.SourceOf(p.Fields, container) {
+		return ""
+	}
+	return out.Digests[container]
+}
+
+// KeptDigest returns the digest that a container has in a revision of a workload, or "" if that is unknown. spec is that of the revision,
+// and loop the one that keeps the history in the status.
+func KeptDigest(status api.Fields, loop string, revision uint64, spec api.Fields, container string) string {
+	spec = spec.Clone()
+	update.Resolve(spec)
+	source := digests.SourceOf(spec, container)
+	if _, digest, named := strings.Cut(source.Image, "@"); named {
+		return digest
+	}
+
+	history := digests.Read(status, loop)
+	if history.Knows(container) {
+		return history.Lookup(container, int64(revision), source)
+	}
+
+	last := codec.Decode[imageOutputs](status) // the history of a single pod begins with its first change
+	if parseResolution(last.Resolved[container]).source() != source {
+		return ""
+	}
+	return last.Digests[container]
+}
 
 // DigestsAt returns the digests that a revision ran, as a loop has recorded them in the status of a pod or of its parent.
 func DigestsAt(status api.Fields, loop string, revision uint64) []string {

@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/kinds/internal/digests"
 )
 
-func TestAContainerKeepsItsDigestUntilItIsRestartedOrEdited(t *testing.T) {
+func TestAContainerKeepsItsDigestUntilItIsEdited(t *testing.T) {
 	tag, restarted := resolution{image: "web:1"}, resolution{image: "web:1", restart: 1}
 	lock := digests.Lock("", 2, "sha256:locked")
 	for name, tt := range map[string]struct {
@@ -17,12 +17,11 @@ func TestAContainerKeepsItsDigestUntilItIsRestartedOrEdited(t *testing.T) {
 		"unchanged":                       {imageState{Wanted: tag, Last: tag}, "last"},
 		"new":                             {imageState{Wanted: tag}, ""},
 		"another tag":                     {imageState{Wanted: resolution{image: "web:2"}, Last: tag}, ""},
-		"restarted":                       {imageState{Wanted: restarted, Last: tag}, ""},
-		"restarted, by updates":           {imageState{Wanted: restarted, Last: tag, FollowsUpdates: true}, "last"},
+		"restarted":                       {imageState{Wanted: restarted, Last: tag}, "last"},
 		"rolled back":                     {imageState{Wanted: tag, Last: tag, Restored: "restored"}, "restored"},
 		"locked":                          {imageState{Wanted: resolution{"web:1", 0, lock}, Last: tag}, "sha256:locked"},
-		"locked, restarted":               {imageState{Wanted: resolution{"web:1", 1, lock}, Last: resolution{"web:1", 0, lock}}, ""},
-		"restarted before its first pull": {imageState{Wanted: resolution{"web:1", 1, lock}}, ""},
+		"locked, restarted":               {imageState{Wanted: resolution{"web:1", 1, lock}, Last: resolution{"web:1", 0, lock}}, "last"},
+		"restarted before its first pull": {imageState{Wanted: resolution{"web:1", 1, lock}}, "sha256:locked"},
 	} {
 		tt.state.LastDigest = "last"
 		if got := tt.state.knownDigest(); got != tt.want {

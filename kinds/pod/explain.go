@@ -130,7 +130,7 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 		f.Because = firstMissing(s, volumeKeys(o))
 		f = withSimilarVolumes(s, f)
 	case api.ImageNotFound:
-		if remedy, ok := forLostDigest(s.Cluster, o, step.Message); ok {
+		if remedy, ok := forLostDigest(o, step.Message); ok {
 			f.Remedy = remedy
 		}
 		f = withSilentHolders(s, o, f)

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
@@ -30,7 +31,7 @@ func StaleImages(status api.Fields) (list []string) {
 
 // imageReads are the fields that the step image reads.
 type imageReads struct {
-	// Spec has only the containers' image and refresh.
+	// Spec has only the containers' image and refresh, and their updates.
 	Spec fields.PodSpec
 	// Restart is the count of requested restarts.
 	Restart int64  `path:"lifecycle.restart"`
@@ -64,10 +65,11 @@ func image() lifecycle.Loop {
 			Name:     "image",
 			Requires: []string{"admit"},
 			Where:    lifecycle.OnMachine,
-			Reads:    codec.Paths[imageReads]("spec.containers.*.image", "spec.containers.*.refresh"),
+			Reads:    codec.Paths[imageReads]("spec.containers.*.image", "spec.containers.*.refresh", update.Images+".*"),
 			Outputs:  codec.Paths[imageOutputs](),
 			Do:       stephost.Do(pull),
 			Expect:   expectedImages,
+			Lasting:  true, // a start keeps the digests
 
 			Timeout:      10 * time.Minute,
 			UntilStalled: true,

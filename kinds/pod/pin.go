@@ -1,9 +1,11 @@
 package pod
 
 import (
+	"cmp"
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -19,3 +21,16 @@ func PinImage(spec api.Fields, container string, p *lifecycle.Object) {
 		delete(spec, at+".refresh")
 	}
 }
+
+// PinKept writes the digests that a revision of a workload ran into its spec, as updates. The arguments are those of [KeptDigest].
+func PinKept(status api.Fields, loop string, revision uint64, spec api.Fields) {
+	for _, container := range spec.Keys("spec.containers") {
+		image := update.Tag(spec, container) + "@" + KeptDigest(status, loop, revision, spec, container)
+		if checkImage(image) == nil { // neither part is missing
+			spec[api.Child(update.Images, container)] = api.Str(image)
+		}
+	}
+}
+
+// DigestLoop returns the loop that keeps the digests of a kind of workload in its status.
+func DigestLoop(kind api.Table) string { return cmp.Or(kind.Parent, LoopImage) }

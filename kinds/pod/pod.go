@@ -44,10 +44,10 @@ var table = api.Table{
 		"After a change to its spec, only the steps that read the changed fields run again. Most changes restart the pod in place.",
 	Fields: slices.Concat(podFields, isolationFields, dockerFields, attributeFields, declaredFields, excludeFields, accessFields,
 		shareFields, sleepFields, deviceFields, reservationFields, subpathFields, loopbackFields, oneOffFields, hookFields,
-		volume.Fields("spec.volumes.*")),
+		updateFields, volume.Fields("spec.volumes.*")),
 	Groups: slices.Concat(podGroups, isolationGroups, excludeGroups, shareGroups, reservationGroups, hookGroups,
-		volume.Groups("spec.volumes.*")),
-	Rules:    func(_ *api.Catalog, f api.Fields, add api.Report) { CheckSpec(f, add) },
+		updateGroups, volume.Groups("spec.volumes.*")),
+	Rules:    checkPod,
 	Complete: complete,
 	Moved:    Moved,
 }

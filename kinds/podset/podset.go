@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -17,7 +18,7 @@ import (
 var table = pod.Kind().Table
 
 func inherited(path string, except []string) bool {
-	except = append(except, api.ParentPath, pod.FieldOneOff, pod.FieldOneOffPins)
+	except = append(except, api.ParentPath, pod.FieldOneOff, pod.FieldOneOffPins, update.Images)
 	return api.Below(path, "spec") && !slices.ContainsFunc(except, func(e string) bool {
 		return path == e || api.Below(path, e)
 	})

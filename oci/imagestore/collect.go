@@ -15,9 +15,14 @@ import (
 )
 
 const (
-	// labelLoaded marks an image that a user loaded. It may be the only copy, so only a
-	// user removes it.
+	// labelLoaded marks a tag that a user loaded or pushed, and says for how long it is kept.
 	labelLoaded = "starling.dev/loaded"
+	// untilRemoved is its value for an image that may be the only copy, so that only a user removes it.
+	untilRemoved = "yes"
+	// whileNeeded is its value for a build, which has a source.
+	whileNeeded = "build"
+	// deployWithin is how long the last build of a repository waits for the spec that needs it.
+	deployWithin = time.Hour
 	// labelUnneeded is the time since which nothing needs the image, in RFC 3339. It is
 	// empty while the image is needed.
 	labelUnneeded = "starling.dev/unneeded"
@@ -31,6 +36,20 @@ type Needed struct {
 	Refs map[string][]string
 	// Digests lists the images that containers were made from.
 	Digests []string
+	// Recent lists the references that a workload may need on any machine, now or for a rollback. A machine that has one keeps it,
+	// unless it has pulled it from a registry.
+	Recent []string
+}
+
+// recent returns the full names of Recent.
+func (n Needed) recent() map[string]bool {
+	names := make(map[string]bool, len(n.Recent))
+	for _, given := range n.Recent {
+		if ref, err := parseRef(given); err == nil {
+			names[ref.name] = true
+		}
+	}
+	return names
 }
 
 // names returns Refs with their full names. An invalid reference names no image.
@@ -47,7 +66,7 @@ func (n Needed) names() map[string][]string {
 // Need returns the images that are needed at the time of the call.
 type Need func(context.Context) (Needed, error)
 
-// Collect removes the names of images that this machine fetched or pulled and that nothing
+// Collect removes the names of images that were built, fetched or pulled, and that nothing
 // has needed for the given time. It returns the removed images. containerd then deletes
 // unreferenced content. If the time is 0, it also removes the layers of failed pulls.
 //
@@ -61,12 +80,13 @@ func (s *Store) Collect(ctx context.Context, need Need, after time.Duration) ([]
 	if err != nil {
 		return nil, fault.Explain(s.cfg.Socket, fmt.Errorf("list images: %w", err))
 	}
-	wanted, err := wantedOf(ctx, need, held)
+	needed, err := need(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var gone []images.Image
 	now := time.Now()
+	wanted := wantedOf(needed, held, now)
 	for _, image := range held {
 		due, err := s.note(ctx, image, wanted[image.Name], now, after)
 		if err != nil {
@@ -84,29 +104,58 @@ func (s *Store) Collect(ctx context.Context, need Need, after time.Duration) ([]
 	return s.remove(ctx, gone)
 }
 
-// wantedOf returns the names to keep: needed and loaded ones, and every NAME@DIGEST that points to
-// one of their images.
-func wantedOf(ctx context.Context, need Need, held []images.Image) (map[string]bool, error) {
-	needed, err := need(ctx)
-	if err != nil {
-		return nil, err
-	}
-	names := needed.names()
+// wantedOf returns the names to keep: needed and loaded ones, and every NAME@DIGEST and tag of a build that points to one of their images.
+func wantedOf(needed Needed, held []images.Image, now time.Time) map[string]bool {
+	names, recent, pulled, pending := needed.names(), needed.recent(), pulledDigests(held), pendingBuilds(held, now)
 	wanted, digests := map[string]bool{}, map[string]bool{}
 	for _, d := range needed.Digests {
 		digests[d] = true
 	}
+
 	for _, image := range held {
-		if names[image.Name] != nil || image.Labels[labelLoaded] != "" {
-			wanted[image.Name], digests[image.Target.Digest.String()] = true, true
+		digest := image.Target.Digest.String()
+		isLoaded := image.Labels[labelLoaded] != "" && !isBuild(image)
+		if names[image.Name] != nil || isLoaded || pending[image.Name] || (recent[image.Name] && !pulled[digest]) {
+			wanted[image.Name], digests[digest] = true, true
 		}
 	}
 	for _, image := range held {
-		if byDigest := strings.Contains(image.Name, "@"); byDigest && digests[image.Target.Digest.String()] {
+		followsDigest := strings.Contains(image.Name, "@") || isBuild(image)
+		if followsDigest && digests[image.Target.Digest.String()] {
 			wanted[image.Name] = true
 		}
 	}
-	return wanted, nil
+	return wanted
+}
+
+func isBuild(image images.Image) bool { return image.Labels[labelLoaded] == whileNeeded }
+
+// pulledDigests returns the digests of the images that are known to come from a registry.
+func pulledDigests(held []images.Image) map[string]bool {
+	pulled := map[string]bool{}
+	for _, image := range held {
+		if versionOf(image).origin == originPulled {
+			pulled[image.Target.Digest.String()] = true
+		}
+	}
+	return pulled
+}
+
+// pendingBuilds returns the last build of each repository, if its deploy may still be under way.
+func pendingBuilds(held []images.Image, now time.Time) map[string]bool {
+	last := map[string]images.Image{} // by repository
+	for _, image := range held {
+		ref, _ := parseRef(image.Name)
+		if isBuild(image) && versionOf(image).since.After(versionOf(last[ref.repository]).since) {
+			last[ref.repository] = image
+		}
+	}
+
+	pending := map[string]bool{}
+	for _, image := range last {
+		pending[image.Name] = now.Sub(versionOf(image).since) < deployWithin
+	}
+	return pending
 }
 
 // note records since when an image is not needed. It returns true once that has lasted for

@@ -36,7 +36,7 @@ func (s *Store) importArchive(ctx context.Context, r io.Reader) ([]images.Image,
 		return nil, err
 	}
 	for _, image := range named {
-		if err := s.accept(ctx, image.Name, image.Target); err != nil {
+		if err := s.accept(ctx, image.Name, image.Target, untilRemoved); err != nil {
 			return nil, err
 		}
 	}
@@ -85,8 +85,8 @@ func presentChildren(store content.Provider) images.HandlerFunc {
 	}
 }
 
-// accept names an image that a person has loaded or pushed. The caller holds a lease on its content.
-func (s *Store) accept(ctx context.Context, name string, target ocispec.Descriptor) error {
+// accept names an image that a person has loaded or pushed, and keeps it as [labelLoaded] says. The caller holds a lease on its content.
+func (s *Store) accept(ctx context.Context, name string, target ocispec.Descriptor, kept string) error {
 	ref, err := parseRef(name)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (s *Store) accept(ctx context.Context, name string, target ocispec.Descript
 	if err := s.settle(ctx, ref, target); err != nil {
 		return err
 	}
-	if err := s.name(ctx, ref, version{target, s.next(ctx, ref), originLoaded}, true); err != nil {
+	if err := s.name(ctx, ref, version{target, s.next(ctx, ref), originLoaded}, kept); err != nil {
 		return err
 	}
 	s.announce(ctx, ref)

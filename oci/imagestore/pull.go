@@ -101,7 +101,7 @@ func (s *Store) download(ctx context.Context, ref imageRef, v version, members *
 
 	defer s.releaseTransfer(ctx, ref)
 
-	return s.name(ctx, ref, v, false)
+	return s.name(ctx, ref, v, "")
 }
 
 // fetchParts returns a handler that asks the members for each part before it asks the registry.

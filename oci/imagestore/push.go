@@ -180,9 +180,9 @@ func (r request) putManifest() error {
 	}
 	if ref.digest != "" {
 		// Collect removes this name like that of a pulled image.
-		err = r.store.name(ctx, ref, version{target, time.Now(), originLoaded}, false)
+		err = r.store.name(ctx, ref, version{target, time.Now(), originLoaded}, "")
 	} else {
-		err = r.store.accept(r.Context(), ref.name, target)
+		err = r.store.accept(r.Context(), ref.name, target, r.keptFor())
 	}
 	if err != nil {
 		return err
@@ -190,7 +190,8 @@ func (r request) putManifest() error {
 
 	// Tools push the parts of an index by digest. These need no copy of their own, so a whole image has to ask for one.
 	whole := ref.digest == "" || r.URL.Query().Has("copy")
-	if whole && !r.store.secondCopy(r.Context(), ref, target.Digest) {
+	takers := trusted(r.store.cfg.Members(ctx))
+	if whole && len(takers) > 0 && !copyTo(r.Context(), takers, ref, target.Digest, r.keptFor()) {
 		r.w.Header().Set("Warning", `299 - "the image is on one machine only, because no other could take a copy"`)
 	}
 	for d := range parts { // their name keeps them now

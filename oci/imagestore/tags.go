@@ -169,6 +169,20 @@ func Latest(ctx context.Context, s *Store, given string) (digest string, since t
 	return v.target.Digest.String(), v.since
 }
 
+// LoadedDigest returns the image that was last loaded or pushed with a tag on any reachable manager, or "".
+func (s *Store) LoadedDigest(ctx context.Context, tag string) string {
+	ref, err := parseRef(tag)
+	if err != nil {
+		return ""
+	}
+
+	v := s.latest(s.in(ctx), ref)
+	if v.origin != originLoaded && !ref.local() {
+		return ""
+	}
+	return v.target.Digest.String()
+}
+
 // latest returns the version of a tag that counts among this machine and the reachable managers, or zero if none has one.
 func (s *Store) latest(ctx context.Context, ref imageRef) version {
 	v, _ := s.swarm(ctx, ref).newest(ctx, false)
@@ -185,12 +199,12 @@ func (s *Store) next(ctx context.Context, ref imageRef) time.Time {
 	return slices.MaxFunc([]time.Time{time.Now(), theirs.since, versionOf(held).since}, time.Time.Compare).Add(1)
 }
 
-// name gives a name to an image. If another image had the name, it loses it.
-func (s *Store) name(ctx context.Context, ref imageRef, v version, loaded bool) error {
+// name gives a name to an image. If another image had the name, it loses it. kept is the value of [labelLoaded], or "".
+func (s *Store) name(ctx context.Context, ref imageRef, v version, kept string) error {
 	labels := map[string]string{labelSince: v.since.UTC().Format(time.RFC3339Nano), labelOrigin: string(v.origin)}
 	image := images.Image{Name: ref.name, Target: v.target, Labels: labels}
-	if loaded {
-		image.Labels[labelLoaded] = "yes"
+	if kept != "" {
+		image.Labels[labelLoaded] = kept
 	}
 	_, err := s.client.ImageService().Update(ctx, image, "target", "labels")
 	if errdefs.IsNotFound(err) {

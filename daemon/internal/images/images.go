@@ -74,7 +74,7 @@ func NewReplicator(cfg ReplicatorConfig) *Replicator { return &Replicator{cfg} }
 func (r *Replicator) Run(ctx context.Context) error {
 	for last := ""; wake.After(ctx, time.Minute); {
 		needed, err := r.cfg.Needed(ctx)
-		state := fmt.Sprint(time.Now().Truncate(imageRound), slices.Sorted(maps.Keys(needed.Refs)))
+		state := fmt.Sprint(time.Now().Truncate(imageRound), slices.Sorted(maps.Keys(needed.Refs)), needed.Recent)
 		for _, m := range r.cfg.Members(ctx) {
 			state += " " + m.Host
 		}

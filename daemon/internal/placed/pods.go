@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/logs"
@@ -56,6 +57,10 @@ func (p *Pods) NeededImagesExcept(ctx context.Context, spare []string) (imagesto
 				n.Refs[ref] = append(n.Refs[ref], key.String())
 			}
 		}
+		n.Recent = slices.DeleteFunc(c.RecentImages(), func(ref string) bool {
+			_, digest, _ := strings.Cut(ref, "@")
+			return isSpare(digest)
+		})
 		addPrefetched(n.Refs, c.Cluster(nil), c.Self().Name)
 	})
 	return n, err

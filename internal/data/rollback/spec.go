@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -16,7 +15,14 @@ func Undo(key api.Key, o *crdt.Object, rev crdt.Rev) (peer.Edit, *api.Error) {
 	if len(rev.Parents) == 0 {
 		return peer.Edit{Kind: peer.EditDelete, Key: key}, nil
 	}
-	return To(key, o, rev.Parents)
+	edit, fault := To(key, o, rev.Parents)
+	switch {
+	case fault != nil:
+		return edit, fault
+	case endsPercentage(rev):
+		return beforeCanary(edit, o, rev), nil
+	}
+	return asServed(edit, o), nil
 }
 
 // To returns the edit that gives an object the spec of some revisions.
@@ -25,8 +31,7 @@ func To(key api.Key, o *crdt.Object, revs []crdt.ID) (peer.Edit, *api.Error) {
 	if err != nil {
 		return peer.Edit{}, api.Errorf(api.NotFound, "%s: %w", key, err)
 	}
-	update.KeepOriginal(o.Values(), spec)
-	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: spec, Restores: numberOf(o, revs)}, nil
+	return restoring(key, o, numberOf(o, revs), spec), nil
 }
 
 // At returns the edit that gives an object its spec of a clock reading. That is a deletion if it did not exist then.
@@ -40,6 +45,7 @@ func At(c *peer.Core, key api.Key, stamp uint64) (peer.Edit, *api.Error) {
 		}
 
 		edit, fault := To(key, o, heads)
+		edit = asServed(edit, o)
 		if i < len(incarnations)-1 {
 			edit.Restores = 0 // the numbers are those of another object
 		}

@@ -24,6 +24,16 @@ type move struct {
 
 func (m move) image() string { return m.tag + "@" + m.digest }
 
+// add lists a container as behind or idle, unless it runs the image.
+func (m *move) add(c container, current bool) {
+	switch {
+	case !current:
+		m.behind = append(m.behind, c)
+	case !c.hasRun():
+		m.idle = append(m.idle, c)
+	}
+}
+
 // describe lists some images, with short digests.
 func describe(moves []move) string {
 	var list []string
@@ -104,30 +114,37 @@ func (u *Updater) moves(ctx context.Context, g group, tags []string, since time.
 
 	for _, tag := range tags {
 		all := g.following(tag)
-		if !slices.ContainsFunc(all, func(c container) bool { return len(c.running) > 0 }) {
+		if !slices.ContainsFunc(all, container.hasRun) {
 			continue
 		}
 
-		m := move{tag: tag}
-		m.digest, err = u.tags.head(ctx, tag, since, u.cfg.Now())
+		m, err := u.inRegistry(ctx, tag, all, since)
 		if err != nil {
 			return nil, err
-		}
-		for _, c := range all {
-			switch current, err := u.tags.allEqual(ctx, c, c.running, m.digest); {
-			case err != nil:
-				return nil, err
-			case !current:
-				m.behind = append(m.behind, c)
-			case len(c.running) == 0:
-				m.idle = append(m.idle, c)
-			}
 		}
 		if len(m.behind) > 0 {
 			list = append(list, m)
 		}
 	}
 	return list, nil
+}
+
+// inRegistry compares containers with the image that their tag has had in its registry since a time.
+func (u *Updater) inRegistry(ctx context.Context, tag string, all []container, since time.Time) (move, error) {
+	digest, err := u.tags.head(ctx, tag, since, u.cfg.Now())
+	if err != nil {
+		return move{}, err
+	}
+
+	m := move{tag: tag, digest: digest}
+	for _, c := range all {
+		current, err := u.tags.allEqual(ctx, c, c.running, digest)
+		if err != nil {
+			return move{}, err
+		}
+		m.add(c, current)
+	}
+	return m, nil
 }
 
 // withoutTried leaves out the images of the last updates, which have failed or were rolled back. It sets [move.isBack] of the others.
@@ -170,7 +187,7 @@ func recordFound(g group, tags []string, moves []move, now time.Time) project.Ch
 			}
 		}
 		for _, name := range s.fields.Keys(update.Found) {
-			if tag := update.Tag(s.fields, name); wanted[s][name] == "" && (tag == "" || slices.Contains(tags, tag)) {
+			if tag := update.Tag(s.fields, name); wanted[s][name] == "" && (!update.IsInRegistry(tag) || slices.Contains(tags, tag)) {
 				edit := edits.of(s.key, s.history)
 				edit.Unset = append(edit.Unset, api.Child(update.Found, name))
 			}

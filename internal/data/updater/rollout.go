@@ -1,10 +1,10 @@
 package updater
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -12,43 +12,10 @@ import (
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
-
-// Plan returns the update of a project's tags, whatever the schedules, and pulls its images. A key with a name limits it to the tags of
-// that deployment. It has no edits if no tag has moved. Unlike an automatic update, it also returns to an earlier image.
-func (u *Updater) Plan(ctx context.Context, key api.Key) (project.Change, error) {
-	var all group
-	err := u.cfg.Query(ctx, func(c *peer.Core) {
-		for _, o := range c.Objects("Deployment") {
-			if o.Key.Namespace == key.Namespace && !o.Deleted {
-				all = append(all, subjectOf(c, o.Key))
-			}
-		}
-	})
-	if err != nil {
-		return project.Change{}, err
-	}
-
-	named := slices.DeleteFunc(slices.Clone(all), func(s *subject) bool { return key.Name != "" && s.key != key })
-	if len(named.tags()) == 0 {
-		const format = "found no deployment with a registry's tag in %s; `peer deploy` rolls out a new build"
-		return project.Change{}, api.Errorf(api.NotFound, format, path.Join(key.Namespace, key.Name))
-	}
-
-	moves, err := u.moves(ctx, all, named.tags(), u.cfg.Now())
-	if err == nil {
-		err = u.pull(ctx, moves)
-	}
-	if err != nil || len(moves) == 0 {
-		return project.Change{}, err
-	}
-
-	var change project.Change
-	err = u.cfg.Query(ctx, func(c *peer.Core) { change = changeOf(c, moves) })
-	return change, err
-}
 
 // rollOut writes an automatic update.
 func (u *Updater) rollOut(ctx context.Context, g group, moves []move) error {
@@ -91,18 +58,22 @@ func hasCode(err error, code string) bool {
 	return ok && step.Code == code
 }
 
-// changeOf returns the change set that gives deployments and their jobs the new images.
+// changeOf returns the change set that gives workloads the new images.
 func changeOf(c *peer.Core, moves []move) project.Change {
 	var edits patches
 	for _, m := range moves {
 		for _, container := range slices.Concat(m.behind, m.idle) {
 			s, field := container.of, container.path(update.Images)
-			if s.fields.String(field) == m.image() {
-				continue // its rollout has not ended
+			if s.kind.RunsToEnd || s.fields.String(field) == m.image() {
+				continue // jobs follow below, and the rollout of the others has not ended
 			}
+
 			edit := edits.of(s.key, s.history)
-			edit.Fields[field], edit.Fields[update.FieldTrial] = api.Str(m.image()), api.Int(int64(s.history.Number()+1))
-			edit.Unset = append(edit.Unset, container.path(update.Found))
+			edit.Fields[field] = api.Str(m.image())
+			if !s.kind.HasContainers {
+				edit.Fields[update.FieldTrial] = api.Int(int64(s.history.Number() + 1))
+				edit.Unset = append(edit.Unset, container.path(update.Found))
+			}
 		}
 	}
 
@@ -111,7 +82,7 @@ func changeOf(c *peer.Core, moves []move) project.Change {
 			seen, _ := c.See(o.Key)
 			for _, name := range o.Fields.Keys("spec.containers") {
 				if update.Tag(o.Fields, name) == m.tag {
-					pinJob(edits.of(o.Key, seen.Folded), o.Fields, name, m)
+					pinJob(edits.of(o.Key, seen.Folded), o.Fields, name, job.NextDigest(o, c.Cluster(nil), name), m)
 				}
 			}
 		}
@@ -119,27 +90,30 @@ func changeOf(c *peer.Core, moves []move) project.Change {
 	return project.Change{Edits: edits, Message: "update to " + describe(moves), Snapshot: true}
 }
 
-func pinJob(edit *peer.Edit, job api.Fields, container string, m move) {
+// pinJob gives a job's container the new image. own is the digest that it has had, or "".
+func pinJob(edit *peer.Edit, spec api.Fields, container, own string, m move) {
 	field := api.Child(update.Images, container)
 	edit.Fields[field] = api.Str(m.image())
-	if !update.IsBuildOf(m.tag, job.String(field)) {
-		edit.Fields[api.Child(update.Original, container)] = api.Str(m.tag + "@" + m.behind[0].running[0])
+
+	original := cmp.Or(own, cmp.Or(m.behind[0].running...))
+	if original != "" && !update.IsBuildOf(m.tag, spec.String(field)) {
+		edit.Fields[api.Child(update.Original, container)] = api.Str(m.tag + "@" + original)
 	}
 }
 
-// jobsOf returns the jobs that get a tag's new image: those that its deployments wait for, and those that would otherwise look the tag
-// up for a later run. Any other would run again.
+// jobsOf returns the jobs that get a tag's new image: those that are behind, those that its deployments wait for, and those that run
+// later. Any other would run again.
 func jobsOf(c *peer.Core, m move) (jobs []*lifecycle.Object) {
-	var deployments []api.Key
+	var behind []api.Key
 	for _, container := range m.behind {
-		deployments = append(deployments, container.of.key)
+		behind = append(behind, container.of.key)
 	}
-	awaited := rollback.WithDependencies(c, deployments)
+	awaited := slices.Concat(behind, rollback.WithDependencies(c, behind))
 
 	for _, o := range c.Objects("Job") {
 		hasTag := slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool { return update.Tag(o.Fields, name) == m.tag })
 		belongs := project.RunsLater(o.Fields) || slices.Contains(awaited, o.Key)
-		if o.Key.Namespace == deployments[0].Namespace && !o.Deleted && hasTag && belongs {
+		if o.Key.Namespace == behind[0].Namespace && !o.Deleted && hasTag && belongs {
 			jobs = append(jobs, o)
 		}
 	}

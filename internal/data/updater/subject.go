@@ -16,9 +16,10 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// subject is a deployment at one instant.
+// subject is a workload at one instant. Only deployments are updated on a schedule.
 type subject struct {
 	key        api.Key
+	kind       api.Table
 	id         string
 	fields     api.Fields
 	status     api.Fields
@@ -57,6 +58,7 @@ func followers(c *peer.Core) (list []*subject) {
 
 	for _, o := range scheduled {
 		if s := subjectOf(c, o.Key); s != nil {
+			s.containers = slices.DeleteFunc(s.containers, func(c container) bool { return !update.IsInRegistry(c.tag) })
 			s.failure = failureOf(c, s)
 			list = append(list, s)
 		}
@@ -64,7 +66,7 @@ func followers(c *peer.Core) (list []*subject) {
 	return list
 }
 
-// subjectOf returns a deployment, or nil if it does not exist.
+// subjectOf returns a workload, or nil if it does not exist.
 func subjectOf(c *peer.Core, key api.Key) *subject {
 	seen, ok := c.See(key)
 	if !ok || seen.Object.Deleted {
@@ -72,9 +74,12 @@ func subjectOf(c *peer.Core, key api.Key) *subject {
 	}
 
 	o, cluster := seen.Object, c.Cluster(nil)
-	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), status: o.Status().Clone(), history: seen.Folded}
+	s := &subject{key: key, kind: seen.Kind.Table, id: o.ID, fields: o.Fields.Clone(), status: o.Status().Clone(), history: seen.Folded}
 	s.last, s.onTrial = project.LastUpdate(s.history)
-	pods := cluster.Children(o, deployment.LoopDeployment)
+	pods := []lifecycle.ChildState{{Object: o}}
+	if !s.kind.HasContainers {
+		pods = cluster.Children(o, s.kind.Parent)
+	}
 	s.addContainers(pods)
 	s.addArchitectures(cluster, pods)
 
@@ -126,6 +131,8 @@ func (s *subject) addArchitectures(c lifecycle.Cluster, pods []lifecycle.ChildSt
 	s.inUse, s.eligible = slices.Compact(s.inUse), slices.Compact(s.eligible)
 }
 
+func (c container) hasRun() bool { return len(c.running) > 0 }
+
 func (c container) path(below string) string { return api.Child(below, c.name) }
 
 // isSetBy reports whether a change has given the container an image.
@@ -138,7 +145,7 @@ func (c container) isSetBy(rev crdt.Rev, image string) bool {
 func (c container) earlier() (list []string) {
 	s := c.of
 	for _, rev := range s.history.Revs() {
-		list = append(list, pod.DigestsAt(s.status, deployment.LoopDeployment, rev.Number)...)
+		list = append(list, pod.DigestsAt(s.status, pod.DigestLoop(s.kind), rev.Number)...)
 		for _, op := range rev.Ops {
 			if _, digest, ok := strings.Cut(op.Value, "@"); ok && op.Path == c.path(update.Images) && rev.Refused == "" {
 				list = append(list, strings.TrimSuffix(digest, `"`))
@@ -146,7 +153,7 @@ func (c container) earlier() (list []string) {
 		}
 	}
 
-	newest := pod.DigestsAt(s.status, deployment.LoopDeployment, s.history.Number())
+	newest := pod.DigestsAt(s.status, pod.DigestLoop(s.kind), s.history.Number())
 	slices.Sort(list)
 	return slices.DeleteFunc(slices.Compact(list), func(digest string) bool { return slices.Contains(newest, digest) })
 }

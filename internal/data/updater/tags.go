@@ -16,6 +16,8 @@ import (
 type Registry interface {
 	// Head returns the digest that a tag has now.
 	Head(ctx context.Context, tag string) (string, error)
+	// LoadedDigest returns the digest of the image that was last loaded or pushed with a tag, or "".
+	LoadedDigest(ctx context.Context, tag string) string
 	// IsCopy reports whether a loaded image equals one of the registry, although their digests differ.
 	IsCopy(ctx context.Context, tag, local, remote string) (bool, error)
 	// Configs returns the digest of an image's configuration for each of some architectures for which it has one.

@@ -7,7 +7,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/rules/container"
-	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci/imagestore"
 )
@@ -37,10 +36,6 @@ func (k *Containers) checkTags(ctx context.Context) ([]finding.Finding, error) {
 }
 
 func tagsOf(o *lifecycle.Object) (list []container.Tag) {
-	if o.Fields.Has(pod.FieldTicket) { // each run of a job resolves its tags
-		return nil
-	}
-
 	image := o.Results["image"]
 	for _, name := range image.Outputs.Keys("status.images") {
 		list = append(list, container.Tag{

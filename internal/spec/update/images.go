@@ -9,19 +9,22 @@ import (
 
 func imagePath(container string) string { return api.Child("spec.containers", container) + ".image" }
 
-// Tag returns the image of a container as people wrote it, or "" if that is not a tag of a registry.
+// Tag returns the image of a container as people wrote it, or "" if that has a digest.
 func Tag(spec api.Fields, container string) string {
 	image := spec.String(imagePath(container))
-	if strings.Contains(image, "@") || strings.HasPrefix(image, "localhost/") {
+	if strings.Contains(image, "@") {
 		return ""
 	}
 	return image
 }
 
+// IsInRegistry reports whether a registry may have a tag. Those below localhost/ are only loaded.
+func IsInRegistry(tag string) bool { return tag != "" && !strings.HasPrefix(tag, "localhost/") }
+
 // IsBuildOf reports whether IMAGE@DIGEST belongs to a tag.
 func IsBuildOf(tag, image string) bool { return tag != "" && strings.HasPrefix(image, tag+"@") }
 
-// Resolve turns the spec of a deployment or a job into that of its pods, in place: the updated images replace their tags.
+// Resolve turns the spec of a workload into that of its pods, in place: the updated images replace their tags.
 func Resolve(spec api.Fields) {
 	for _, container := range spec.Keys(Images) {
 		path := api.Child(Images, container)
@@ -49,7 +52,7 @@ func Carry(current, applied api.Fields) api.Fields {
 }
 
 // KeepOriginal completes an earlier spec of a job, in place. A container that had no update then gets the image that its tag meant,
-// since the job would resolve the tag again, and so run the newer program.
+// since a job that had not run by then knows no digest, and would run the newer program.
 func KeepOriginal(current, earlier api.Fields) {
 	for _, container := range current.Keys(Original) {
 		original, path := api.Child(Original, container), api.Child(Images, container)

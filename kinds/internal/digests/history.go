@@ -107,6 +107,15 @@ func (h *History) Record(container string, revision int64, source Source, digest
 	h.sort()
 }
 
+// Restore gives a revision with a pod's spec the digests of the one that it rolls back to, unless it has its own by now.
+func (h *History) Restore(spec api.Fields, revision, restored int64) {
+	for _, container := range spec.Keys("spec.containers") {
+		if source := SourceOf(spec, container); !h.Has(container, revision) {
+			h.Record(container, revision, source, h.Lookup(container, restored, source))
+		}
+	}
+}
+
 // RecordRemovals notes that a revision has no containers but the given ones. One that returns later starts afresh.
 func (h *History) RecordRemovals(revision int64, containers []string) {
 	seen := map[string]bool{}

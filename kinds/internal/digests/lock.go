@@ -4,10 +4,30 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"starling.dev/starling/api"
 )
 
+// Locked returns a pod's spec with the digests that are known for a revision.
+func (h *History) Locked(spec api.Fields, revision int64) api.Fields {
+	spec = spec.Clone()
+	for _, container := range spec.Keys("spec.containers") {
+		source := SourceOf(spec, container)
+		digest := h.Lookup(container, revision, source)
+		if digest != "" && !strings.Contains(source.Image, "@") {
+			spec[RefreshPath(container)] = api.Str(Lock(source.Refresh, revision, digest))
+		}
+	}
+	return spec
+}
+
+// RefreshPath returns the path of a container's refresh.
+func RefreshPath(container string) string {
+	return api.Join("spec", "containers", container, "refresh")
+}
+
 // Lock returns the refresh that makes a pod run a digest. It names the revision, so that each revision also resets
-// a pod whose restart has resolved the tag again.
+// a pod that runs another one.
 func Lock(refresh string, revision int64, digest string) string {
 	return fmt.Sprintf("%s@%d=%s", refresh, revision, digest)
 }

@@ -35,9 +35,6 @@ func (v DeploymentSpec) HasShareVolumes() bool        { return api.Fields(v).Has
 func (v DeploymentSpec) Unavailable() int64           { return api.Fields(v).Int("spec.unavailable") }
 func (v DeploymentSpec) HasUnavailable() bool         { return api.Fields(v).Has("spec.unavailable") }
 func (v DeploymentSpec) Update() DeploymentSpecUpdate { return DeploymentSpecUpdate(v) }
-func (v DeploymentSpec) Updated() Map[string] {
-	return Map[string]{api.Fields(v), "spec.updated", api.Fields.String}
-}
 
 // DeploymentSpecScale reads spec.scale.
 type DeploymentSpecScale api.Fields

@@ -31,9 +31,6 @@ func (v JobSpec) Retries() int64          { return api.Fields(v).Int("spec.retri
 func (v JobSpec) HasRetries() bool        { return api.Fields(v).Has("spec.retries") }
 func (v JobSpec) Deadline() time.Duration { return api.Fields(v).Duration("spec.deadline") }
 func (v JobSpec) HasDeadline() bool       { return api.Fields(v).Has("spec.deadline") }
-func (v JobSpec) Updated() Map[string] {
-	return Map[string]{api.Fields(v), "spec.updated", api.Fields.String}
-}
 
 // JobLifecycle reads lifecycle.
 type JobLifecycle api.Fields

@@ -70,6 +70,9 @@ func (v PodSpec) OneOff() string       { return api.Fields(v).String("spec.oneOf
 func (v PodSpec) HasOneOff() bool      { return api.Fields(v).Has("spec.oneOff") }
 func (v PodSpec) OneOffPins() []string { return api.Fields(v).Strings("spec.oneOffPins") }
 func (v PodSpec) HasOneOffPins() bool  { return api.Fields(v).Has("spec.oneOffPins") }
+func (v PodSpec) Updated() Map[string] {
+	return Map[string]{api.Fields(v), "spec.updated", api.Fields.String}
+}
 func (v PodSpec) Volumes() Map[PodSpecVolume] {
 	return Map[PodSpecVolume]{api.Fields(v), "spec.volumes", newPodSpecVolume}
 }

@@ -38,7 +38,7 @@ func modelOf(c *peer.Core, app api.Key, container string) (m model, fault *api.E
 	case table.Custom || table.Children == "":
 		return m, api.Errorf(api.Invalid, "%s has no containers; name a deployment, a job or a pod", app)
 	case table.RunsToEnd:
-		m = planned(o, job.PodSpec(o.Fields))
+		m = planned(o, job.PodSpec(o, cluster))
 	default:
 		pods = newestFirst(cluster.Children(o, table.Parent))
 		m = planned(o, seen.Kind.Rollout.Child(o, cluster))

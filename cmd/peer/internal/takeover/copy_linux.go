@@ -119,7 +119,8 @@ func (t *Takeover) importImages(ctx context.Context, p *Plan) (err error) {
 func pinField(s compose.Service, f api.Fields) string {
 	container := strings.TrimPrefix(s.Container, "spec.containers.")
 	updated := api.Child(update.Images, container)
-	if _, known := kinds.Catalog().FieldOf(s.Workload.Kind, updated); known && !s.Built && update.Tag(f, container) != "" {
+	hasPods := kinds.Catalog().Table(s.Workload.Kind).Children != ""
+	if hasPods && !s.Built && update.IsInRegistry(update.Tag(f, container)) {
 		return updated
 	}
 	return s.Container + ".image"

@@ -18,7 +18,7 @@ var tagMoved = rules.Rule[Tag]{
 			Object: t.Pod, Layer: finding.Evidence, Since: t.Latest.Resolved,
 			Figures:  map[string]string{"image": t.Image, "runs": t.Runs.Digest, "latest": t.Latest.Digest},
 			Sentence: t.Image + " was loaded or pushed again, and the pod still runs the earlier image",
-			Remedy:   finding.Run("If the new one works, %s moves all pods to it.", "peer restart "+t.Owner),
+			Remedy:   finding.Run("If the new one works, %s moves all pods to it.", "peer update "+t.Owner),
 		}}
 	},
 }

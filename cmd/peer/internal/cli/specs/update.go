@@ -14,11 +14,12 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-const updateHelp = "Give the deployments of a project the images that their tags have now, as one revision. With the name of a\n" +
-	"deployment, look up only its tags. It needs no spec.update, and does not wait for a schedule or a minAge.\n\n" +
-	"The volumes get snapshots first. Jobs with the same tags get the images too, if they are scheduled or manual, or if the\n" +
-	"deployments depend on them; those run first. A failure is treated as by `peer deploy`. Images with a digest or below\n" +
-	"localhost/ stay, and so do single pods. Updated containers keep their images through applies and restarts."
+const updateHelp = "Give the workloads of a project the images that their tags have now, as one revision. With the name of a deployment,\n" +
+	"a job or a single pod, look up only its tags. It needs no spec.update, and does not wait for a schedule or a minAge.\n\n" +
+	"The volumes get snapshots first. A failure is treated as by `peer deploy`. Scheduled and manual jobs get the images for\n" +
+	"their next runs. Any other job gets them only if it is named or a deployment depends on it, and then runs first. Images\n" +
+	"with a digest stay. An image that was loaded under a registry's name counts before the registry's, unless the containers\n" +
+	"have run it before. Updated containers keep their images through applies."
 
 // UpdateCommand returns `peer update`.
 func UpdateCommand(c *command.Parts) *cobra.Command {
@@ -27,7 +28,7 @@ func UpdateCommand(c *command.Parts) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "update PROJECT|OBJ", Short: "Roll out the newest images of a project's tags",
 		Long:              updateHelp,
-		Example:           "  peer update shop\n  peer update shop/web --snapshot=false",
+		Example:           "  peer update shop\n  peer update shop/web --snapshot=false\n  peer update job/shop/report",
 		Args:              command.ObjectArgs(1, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -40,8 +41,8 @@ func UpdateCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if _, follows := kinds.Catalog().FieldOf(key.GetKind(), update.FieldSchedule); key.GetName() != "" && !follows {
-				const format = "%s is no project and no deployment; `peer apps` lists those, and `peer upgrade` updates Starling itself"
+			if _, follows := kinds.Catalog().FieldOf(key.GetKind(), api.Child(update.Images, "any")); key.GetName() != "" && !follows {
+				const format = "%s is no project and no workload; `peer apps` lists those, and `peer upgrade` updates Starling itself"
 				return fmt.Errorf(format, c.Keys.Shown(client.KeyOf(key)))
 			}
 

@@ -10,9 +10,9 @@ import (
 func RestartCommand(c *command.Parts) *cobra.Command {
 	return &cobra.Command{
 		Use: "restart OBJ|PROJECT", Short: "Restart the containers of a pod, an app or a project in place",
-		Long: "Restart a pod's containers in place. The pod keeps its machine, its address and its reservation. The\n" +
-			"pods of a deployment restart one after the other, each when the one before is ready. So do the apps of a\n" +
-			"project, except for its jobs and its stopped apps.",
+		Long: "Restart a pod's containers in place. The pod keeps its machine, its address, its reservation and its\n" +
+			"images; `peer update` gets newer ones. The pods of a deployment restart one after the other, each when the one\n" +
+			"before is ready. So do the apps of a project, except for its jobs and its stopped apps.",
 		Example:           "  peer restart web\n  peer restart web-4bb6de-0\n  peer restart shop",
 		Args:              command.ObjectArgs(1, 1),
 		ValidArgsFunction: c.Complete.Object,

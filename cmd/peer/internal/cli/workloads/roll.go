@@ -19,9 +19,9 @@ import (
 )
 
 const rollHelp = "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last\n" +
-	"rolled out to all pods. The percentage is kept, and also applies to later changes. `pause` keeps each pod at the\n" +
-	"revision that it runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable. `retry`\n" +
-	"tries a revision again that has failed.\n\n" +
+	"rolled out to all pods. The percentage lasts until the next change of the pods' spec. `pause` keeps each pod at the\n" +
+	"revision that it runs, also through such changes; `abort` is 0%. Pods change in place, within the deployment's surge\n" +
+	"and unavailable. `retry` tries a revision again that has failed.\n\n" +
 	"Pods that are added during a pause get the previous revision, unless they have volumes or the previous rollout was\n" +
 	"unfinished too."
 

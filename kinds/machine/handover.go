@@ -1,0 +1,77 @@
+package machine
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
+)
+
+const (
+	// derivedTakers lists the managers that are not drained. A drain that follows another hands its images on.
+	derivedTakers = "handover.takers"
+	// derivedDrain is another value for each drain.
+	derivedDrain = "handover.drain"
+)
+
+// ImageGiver is a host that keeps images which others may lack.
+type ImageGiver interface {
+	// HandOverImages makes sure that one of some machines has each image of this one that a workload or a recent revision needs.
+	HandOverImages(ctx context.Context, machines []string) error
+}
+
+// handover holds up a drain until other machines have the images that workloads need of this one.
+func handover() lifecycle.Step {
+	return lifecycle.Step{
+		Name:       "handover",
+		If:         []string{derivedTakers},
+		RequiredBy: []string{api.TargetDrained},
+		Where:      lifecycle.OnMachine,
+		Reads:      []string{"handover"},
+		Timeout:    time.Hour,
+		Retry:      lifecycle.Retry{Base: time.Second, Max: 30 * time.Second},
+		Do:         handOver,
+	}
+}
+
+func handOver(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	giver, keepsImages := h.(ImageGiver)
+	if !keepsImages {
+		return lifecycle.Outputs{}, nil
+	}
+	if err := giver.HandOverImages(ctx, in.Fields.Strings(derivedTakers)); err != nil {
+		return nil, fmt.Errorf("hand over the images that workloads need: %w; bring another manager back, or make room on it", err)
+	}
+	return lifecycle.Outputs{}, nil
+}
+
+// deriveHandover returns the reads of the step handover. There are none if the machine is not drained, or if no other can take its
+// images. Nobody takes those of a member, and a peer below [features.Retention] does not know the step.
+func deriveHandover(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
+	if !isDrained(o) || c.Member(o.Key.Name).Untrusted {
+		return nil
+	}
+	c.Follow(api.Key{Kind: o.Key.Kind})
+	if features.Behind(c, features.Retention) != "" {
+		return nil
+	}
+
+	var takers []string
+	for _, m := range c.Objects(o.Key.Kind) {
+		if name := m.Key.Name; c.Belongs(name) && !isDrained(m) && !c.Member(name).Untrusted {
+			takers = append(takers, name)
+		}
+	}
+	if len(takers) == 0 {
+		return nil
+	}
+	return api.Fields{derivedTakers: api.List(takers...), derivedDrain: api.Str(strconv.FormatUint(o.Heads, 16))}
+}
+
+func isDrained(machine *lifecycle.Object) bool {
+	return machine.Fields.String("lifecycle.target") == api.TargetDrained
+}
