@@ -133,7 +133,7 @@ func TestBackupHidesItsCredentials(t *testing.T) {
 	c, target := need(t), t.TempDir()
 	c.ask(t, 1, rand.Text(), "secret", "set", "discreet", "AWS_SECRET_ACCESS_KEY")
 	c.apply(t, 1, "alice", keeper("discreet", "snapshot: false, backup: {secret: discreet, to: "+target+"}"))
-	defer c.must(t, 1, "delete", "pod/discreet", "volume/discreet-data", "secret/discreet")
+	defer c.must(t, 1, "delete", "pod/discreet", "volume/discreet-data", "secret/discreet", "--yes", "--now")
 	var leaked, watched error
 	var watching sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())

@@ -59,7 +59,7 @@ spec:
 `
 
 // A value reaches its container, also after a power cut. It is on no disk, in no answer and in no arguments. A deletion
-// erases it, also on a machine that was away.
+// keeps it for a rollback, and --now erases it, also on a machine that was away.
 func TestSecretReachesItsContainerOnly(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/app", "secret/db")
@@ -113,7 +113,12 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	}
 	refuses(t, c.ask(t, 1, "", "delete", "secret/db"), "used by pod/app")
 	c.laboratory(t, "kill", "2")
-	says(t, c.ask(t, 1, "", "delete", "pod/app", "secret/db").String(), "not yet deleted on m2;")
+	refuses(t, c.ask(t, 1, "", "delete", "pod/app", "secret/db"), "secret/db will be deleted", "--yes")
+	c.must(t, 1, "delete", "pod/app", "secret/db", "--yes")
+	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "kept until")
+	c.must(t, 3, "rollback", "secret/db")
+	says(t, c.must(t, 3, "secret", "reveal", "db", "password"), first)
+	says(t, c.ask(t, 3, "", "delete", "secret/db", "--yes", "--now").String(), "not yet erased on m2;")
 	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "erased on m2")
 	c.laboratory(t, "start", "2")
 	until(t, "all have erased it", func() bool { return c.ask(t, 1, "", "secret", "check", "db").code == 0 })
@@ -246,7 +251,7 @@ func TestGeneratedPasswordOutlivesItsFile(t *testing.T) {
 	c.must(t, 1, "rollback", set)
 	c.must(t, 1, "secret", "reveal", "lasting", "second")
 	c.apply(t, 1, "alice", spec)
-	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "secret/lasting was kept")
+	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "the data stays, in secret/lasting")
 	says(t, c.must(t, 1, "secret", "reveal", "lasting", "password"), password)
 }
 
@@ -255,6 +260,6 @@ func TestDeletionErasesValuesOfAnInterruptedWrite(t *testing.T) {
 	c.must(t, 1, "secret", "generate", "torn", "password")
 	unwritten := filepath.Join(lab.DataDir, labName, "1/data/secrets/default_torn_sealed-"+strings.Repeat("0", 32))
 	writeFile(t, unwritten, []byte("stored just before a crash"))
-	c.must(t, 1, "delete", "secret/torn")
+	c.must(t, 1, "delete", "secret/torn", "--yes", "--now")
 	until(t, "the value is erased", func() bool { _, err := os.Stat(unwritten); return err != nil })
 }

@@ -32,9 +32,10 @@ func TestMistakesWithVolumes(t *testing.T) {
 
 	c.moveTo(t, "db-data", "m2")
 	first := c.data(t, 1, "db-data", "home")
-	c.must(t, 1, "delete", "db", "volume/db-data")
+	c.must(t, 1, "delete", "db", "volume/db-data", "--yes")
 	c.awaitGone(t, 1, "volume/db-data")
-	c.apply(t, 1, "alice", keeper("db", "size: 30Mi"+backup))
+	refuses(t, c.ask(t, 1, keeper("db", "size: 30Mi"+backup), "apply", "-f", "-"), "will begin empty", "peer rollback volume/db-data")
+	says(t, c.ask(t, 1, keeper("db", "size: 30Mi"+backup), "apply", "-f", "-", "--yes").String(), "exit code 0")
 	c.must(t, 1, "volume", "backup", "db-data")
 	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data"), "was re-created")
 
@@ -44,9 +45,10 @@ func TestMistakesWithVolumes(t *testing.T) {
 	})
 	other := map[string]string{"m1": "m2", "m2": "m1"}[c.current(t, 1, "volume/huge").status("machine")]
 	until(t, "the move is accepted", func() bool { return c.ask(t, 1, "", "volume", "move", "huge", other, "--plan").code == 0 })
-	c.must(t, 1, "delete", "volume/huge")
+	c.must(t, 1, "delete", "volume/huge", "--yes")
 
-	refuses(t, c.program(t, "", "leave", "--purge", "--scope=unused", "--data="+dir+"/2/data", "--listen-socket="+c.lab.Socket(2)), first.GetDir(), "would erase")
+	purge := c.program(t, "", "leave", "--purge", "--scope=unused", "--data="+dir+"/2/data", "--listen-socket="+c.lab.Socket(2))
+	refuses(t, purge, first.GetDir(), "add --yes")
 	if _, err := os.Stat(first.GetDir() + "/rows"); err != nil {
 		t.Error(err)
 	}

@@ -131,6 +131,6 @@ type Outcome struct {
 	Rev      uint64
 	Shown    string // the revision as shown to people, or ""
 	Change   crdt.ID
-	Result   string // created | changed | unchanged | deleted
+	Result   string // created | changed | unchanged | deleted | erased
 	Warnings []string
 }

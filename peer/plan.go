@@ -45,7 +45,7 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 		plans[i].Outcome = outcome
 		changes[i] = c.change(&plans[i], next, edit, author, ch)
 		after := changes[i].after
-		after.Deleted = edit.Kind == EditDelete
+		after.Deleted = edit.Deletes()
 		together[edit.Key] = &after
 	}
 	if err := cmp.Or(checkQuotas(c.writes, edits), checkSync(c.writes, edits)); err != nil {
@@ -195,7 +195,7 @@ func (c *Core) change(p *ObjectPlan, next preview, edit Edit, author string, ch 
 		}
 	}
 	goal := c.engine.GoalOf(&kind, after.Fields)
-	if edit.Kind == EditDelete {
+	if edit.Deletes() {
 		goal = lifecycle.Deleted
 	}
 	return change{kind, before, after, goal}

@@ -28,9 +28,11 @@ type Switch struct {
 	Skip []string
 	// Cancel cancels the current switch; the object returns to its previous goal.
 	Cancel bool
+
+	erase bool // see [Erase]
 }
 
-// expand splits a deletion that skips steps into an edit of the skipped steps and the deletion.
+// expand splits a deletion that skips steps or erases data into the deletion and another edit.
 func (w *writes) expand(edits []Edit) []Edit {
 	if !slices.ContainsFunc(edits, func(e Edit) bool { return e.Kind == EditSwitch }) {
 		return edits
@@ -46,6 +48,9 @@ func (w *writes) expand(edits []Edit) []Edit {
 			all = append(all, Edit{Kind: EditPatch, Key: edit.Key, Fields: api.Fields{fieldSkip: api.List(edit.Switch.Skip...)}})
 		}
 		all = append(all, Edit{Kind: EditDelete, Key: edit.Key})
+		if edit.Switch.erase {
+			all = append(all, edit)
+		}
 	}
 	return all
 }
@@ -53,6 +58,10 @@ func (w *writes) expand(edits []Edit) []Edit {
 // prepareSwitch converts a switch to a change of the object's transition, by the rules of
 // [lifecycle.Switch].
 func (w *writes) prepareSwitch(next preview, edit Edit) (crdt.Change, Outcome, *api.Error) {
+	if edit.Switch.erase {
+		return w.prepareErasure(edit.Key)
+	}
+
 	ch, outcome := crdt.Change{Object: crdt.Ref(edit.Key)}, Outcome{Key: edit.Key, Result: "unchanged"}
 	o, ok := w.c.replica.State().Object(ch.Object)
 	seen, there := w.c.See(edit.Key)

@@ -47,6 +47,15 @@ func Users(c *Core, source api.Key) (list []api.Key) {
 	return list
 }
 
+// Needs returns the volumes that an object with a spec declares or mounts.
+func Needs(c *Core, key api.Key, spec api.Fields) []lifecycle.Need {
+	needs := c.engine.Builtin(key.Kind).Needs
+	if needs == nil {
+		return nil
+	}
+	return needs(key, spec)
+}
+
 // effectsOnUsers describes what a change of an object's values does to the objects that use them.
 func (c *Core) effectsOnUsers(source api.Key, diff []api.FieldDiff) (list []string) {
 	changed := func(name string) bool {

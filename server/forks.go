@@ -40,7 +40,10 @@ func (s *Server) forkWriter() forks.Writer {
 }
 
 func setOfFork(c forks.Change) changes.Set {
-	return changes.Set{Author: c.Author, Message: c.Message, Edits: c.Edits, Guard: c.Guard, Exempt: []api.Key{fork.Key(c.Fork)}}
+	return changes.Set{
+		Author: c.Author, Message: c.Message, Edits: c.Edits, Guard: c.Guard, Exempt: []api.Key{fork.Key(c.Fork)},
+		Consent: changes.Consent{Confirmed: true}, // forks need no question, and a new one is not in the log yet
+	}
 }
 
 // copyForFork copies the data of a volume for a fork, on this machine, or says what that would cost.

@@ -17,9 +17,9 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/data/known"
 	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/kinds"
-	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
@@ -34,6 +34,7 @@ type machine struct {
 	rig     *rig.Rig
 	server  *server.Server
 	volumes *volumes.Store
+	vault   *vault.Follower
 	admin   user
 	// onPause is called while a snapshot is taken, if it is set.
 	onPause func()
@@ -61,9 +62,10 @@ func newMachine(t *testing.T) *machine {
 	m.rig.Start()
 	t.Cleanup(func() { must(t, m.rig.Close()) })
 
+	m.vault = &vault.Follower{Vault: secrets, Core: m.rig.Driver, Log: log}
 	m.server, err = server.New(server.Config{
 		Driver: m.rig.Driver, Runtime: noContainers{}, Network: noContainers{}, Members: noContainers{}, Key: rig.KeyOf("m1"),
-		Vault: &vault.Follower{Vault: secrets, Core: m.rig.Driver, Log: log}, Volumes: m.volumes,
+		Vault: m.vault, Volumes: m.volumes,
 		Addresses: func(context.Context) ([]string, error) { return nil, nil }, Logger: log,
 	})
 	must(t, err)
@@ -73,11 +75,7 @@ func newMachine(t *testing.T) *machine {
 }
 
 func (m *machine) known(ctx context.Context, key api.Key) (k volumes.Known) {
-	_ = m.rig.Driver.Query(ctx, func(c *peer.Core) { // after an error, nothing is known
-		if seen, ok := c.See(key); ok && volume.Is(key) && !seen.Object.Deleted {
-			k.Live, k.Wanted = new(volume.Of(seen.Object)), true
-		}
-	})
+	_ = m.rig.Driver.Query(ctx, func(c *peer.Core) { k = known.Volume(c, key) }) // after an error, nothing is known
 	return k
 }
 

@@ -135,10 +135,10 @@ func TestTheDataOfAPrivilegedPodTakesPrivilege(t *testing.T) {
 		t.Errorf("for a volume without backups, got %v", err)
 	}
 
-	data := &apiv1.VolumeData{Key: state, Machine: "m1", Name: before[0]}
+	data := &apiv1.DiscardDataRequest{Key: state, Machine: "m1", Name: before[0], Confirmed: true}
 	_, err := bob.DiscardData(t.Context(), data)
 	denied(t, "discard", err, usesState)
-	_, err = bob.DiscardData(t.Context(), &apiv1.VolumeData{Key: keyTo(volume.Key("shop", "own")), Machine: "m1", Name: before[0]})
+	_, err = bob.DiscardData(t.Context(), &apiv1.DiscardDataRequest{Key: own, Machine: "m1", Name: before[0], Confirmed: true})
 	if after := m.snapshots(); err == nil || !slices.Equal(before, after) {
 		t.Errorf("the snapshots were %q, and are %q: %v", before, after, err)
 	}

@@ -84,26 +84,41 @@ func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1
 	return out, wire.Error(err)
 }
 
-// DiscardData deletes data that was set aside.
-func (s *Server) DiscardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
+// DiscardData deletes a snapshot, or data that was set aside. A manager that passes the call on has applied the rule for destruction.
+func (s *Server) DiscardData(ctx context.Context, req *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
 	if err := s.checkReach(ctx, req.GetKey()); err != nil {
 		return nil, err
 	}
-	if err := s.trail.Before(ctx, audit.Of("volume discard", wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
+	if !s.forMachines {
+		if err := s.changes.MayDiscard(ctx, req); err != nil {
+			return nil, err
+		}
+	}
+
+	action := "volume discard"
+	if req.GetNow() {
+		action += " --now"
+	}
+	if err := s.trail.Before(ctx, audit.Of(action, wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
 		return nil, wire.Error(err)
 	}
 	return s.discardData(ctx, req)
 }
 
 // discardData deletes data on any machine. It neither checks the caller's rights, nor writes the audit trail.
-func (s *Server) discardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
+func (s *Server) discardData(ctx context.Context, req *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {
 		out, err := other.DiscardData(ctx, req)
 		return out, wire.Error(err)
 	}
-	return &apiv1.DiscardDataResponse{}, wire.Error(s.cfg.Volumes.Discard(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
+
+	remove := s.cfg.Volumes.Discard
+	if req.GetNow() {
+		remove = s.cfg.Volumes.Erase
+	}
+	return &apiv1.DiscardDataResponse{}, wire.Error(remove(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
 }
 
 // isHome reports whether data is a volume's current one, or is being sent as such.

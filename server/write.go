@@ -46,6 +46,13 @@ func keysOf(edits []peer.Edit) (keys []api.Key) {
 
 func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 	set := changes.Set{Author: req.GetAuthor(), Message: req.GetMessage(), Edits: edits, Snapshots: changes.DefaultSnapshots}
+	set.Consent = changes.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
+	for _, e := range req.GetEdits() {
+		if e.GetImplied() {
+			set.Implied = append(set.Implied, wire.KeyOf(e.GetKey()))
+		}
+	}
+
 	switch {
 	case req.GetNoSnapshot():
 		set.Snapshots = changes.NoSnapshots

@@ -1,4 +1,4 @@
-// Package vault keeps the values of secrets outside of the log, so that they can be erased.
+// Package vault keeps the values of secrets outside of the log, so that they can be erased. Those of a deleted secret stay for a day.
 //
 // The log has a reference for each value: a hash of the secret's name, a random salt and the value. It reveals nothing,
 // and lets a machine verify what another one sends. Each machine keeps the salted values in files that are encrypted for

@@ -20,7 +20,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Follower keeps a vault in step with the log. All fields but Writing are required.
+// Follower keeps a vault in step with the log. All fields but Now and Writing are required.
 type Follower struct {
 	*Vault
 	Core *peer.Driver
@@ -29,6 +29,8 @@ type Follower struct {
 	// Fetched is called when a value has arrived.
 	Fetched func()
 	Log     *slog.Logger
+	// Now returns the time by which the values of deleted secrets expire. The default is [time.Now].
+	Now func() time.Time
 	// Writing must be held from reading a secret until its change is written. Its new values are stored first.
 	Writing sync.Mutex
 
@@ -41,6 +43,8 @@ const (
 	pause = 50 * time.Millisecond
 	// maxRetry limits the backoff for values that no reachable machine has.
 	maxRetry = 30 * time.Second
+	// expiryLook is the time between two looks at the deleted secrets whose values are still kept.
+	expiryLook = time.Minute
 	// MaxAsked limits the references in one call of Ask.
 	MaxAsked = 64
 	// MaxAnswer is the number of bytes of values after which an answer to Ask ends.
@@ -53,6 +57,10 @@ func (f *Follower) Run(ctx context.Context) error {
 	var withheld []string
 	var again <-chan time.Time
 	due, failed, retries := map[api.Key]bool{}, map[api.Key]bool{}, 0
+	retaining := map[api.Key]bool{}
+	expiry := time.NewTicker(expiryLook)
+	defer expiry.Stop()
+
 	for wake.After(ctx, pause) {
 		turned, all := f.Core.TurnedHere(), false
 		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
@@ -69,10 +77,14 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		for key := range due {
 			var err error
+			retains := false
 			if slices.Contains(withheld, key.Namespace) {
 				err = f.Erase(key, f.List()[key]...)
 			} else {
-				err = f.sync(ctx, key)
+				retains, err = f.Sync(ctx, key)
+			}
+			if retains {
+				retaining[key] = true
 			}
 			if err != nil {
 				f.Log.Debug("a secret is not up to date", "object", key, "error", err)
@@ -83,6 +95,8 @@ func (f *Follower) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-turned:
+		case <-expiry.C:
+			due, retaining = retaining, due
 		case <-again:
 			due, failed, retries = failed, due, retries+1
 		}
@@ -96,16 +110,32 @@ func (f *Follower) Refs(ctx context.Context, key api.Key) (Refs, error) {
 	if err := f.Core.Query(ctx, func(c *peer.Core) { r = RefsOf(c.Incarnations(key)) }); err != nil {
 		return Refs{}, err
 	}
+
+	retained, _ := r.Split(f.now())
+	for _, ref := range retained {
+		if _, held := f.Get(key, ref); held {
+			r.Retained = append(r.Retained, ref)
+		}
+	}
 	return r, nil
 }
 
-// sync erases the deleted values of a secret, and fetches the missing ones.
-func (f *Follower) sync(ctx context.Context, key api.Key) error {
+func (f *Follower) now() time.Time {
+	if f.Now == nil {
+		return time.Now()
+	}
+	return f.Now()
+}
+
+// Sync erases the values of a secret whose time is over, and fetches the missing ones. retains reports whether others have yet to expire.
+func (f *Follower) Sync(ctx context.Context, key api.Key) (retains bool, err error) {
 	r, err := f.Refs(ctx, key)
-	err = errors.Join(err, f.Erase(key, r.Erased...))
-	if len(r.Erased) > 0 && len(r.Kept) == 0 && len(f.List()[key]) > 0 {
+	retained, erased := r.Split(f.now())
+	err = errors.Join(err, f.Erase(key, erased...))
+	if len(erased) > 0 && len(retained)+len(r.Kept) == 0 && len(f.List()[key]) > 0 {
 		err = errors.Join(err, f.eraseUnwritten(ctx, key))
 	}
+
 	slices.Reverse(r.Kept) // the current values first
 	for some := range slices.Chunk(r.Kept, MaxAsked) {
 		_, failed := f.fetch(ctx, key, some, func(i Item) error {
@@ -114,7 +144,10 @@ func (f *Follower) sync(ctx context.Context, key api.Key) error {
 		})
 		err = errors.Join(err, failed)
 	}
-	return err
+	for some := range slices.Chunk(retained, MaxAsked) {
+		_, _ = f.fetch(ctx, key, some, func(i Item) error { return f.Put(i) }) // no pod waits for them, and the next look tries again
+	}
+	return len(retained) > 0, err
 }
 
 // eraseUnwritten erases the values of a deleted secret that never reached the log, because their write was interrupted.
@@ -123,7 +156,7 @@ func (f *Follower) eraseUnwritten(ctx context.Context, key api.Key) error {
 		return errors.New("a secret is being written")
 	}
 	defer f.Writing.Unlock()
-	if r, err := f.Refs(ctx, key); err != nil || len(r.Kept) > 0 {
+	if r, err := f.Refs(ctx, key); err != nil || len(r.Kept)+len(r.Retained) > 0 {
 		return err
 	}
 	return f.Erase(key, f.List()[key]...)

@@ -7,10 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/peer"
 )
 
 // Refs holds the references that the log has for one secret.
@@ -19,32 +21,64 @@ type Refs struct {
 	Current map[string]string
 	// Rivals holds those of secrets that were created under the same name during a partition, and lost it.
 	Rivals []map[string]string
-	// Kept also lists those of earlier revisions, which a rollout or rollback may need. Erased lists those of deleted
-	// incarnations.
-	Kept, Erased []string
+	// Kept also lists those of earlier revisions, which a rollout or rollback may need.
+	Kept []string
+	// Deleted holds those that only deleted incarnations have, each with the time until which a rollback can bring it back.
+	Deleted map[string]time.Time
+	// Retained lists those of them that a rollback on this machine can use now. Only [Follower.Refs] sets it.
+	Retained []string
 }
 
 // RefsOf returns the references in the incarnations of a secret.
-func RefsOf(incarnations []*crdt.Object) (r Refs) {
+func RefsOf(incarnations []*crdt.Object) Refs {
+	r := Refs{Deleted: map[string]time.Time{}}
+	for _, d := range slices.Backward(peer.Deletions(incarnations)) { // a rollback passes references on, so the last deletion counts
+		for _, ref := range refsIn(d.Object) {
+			r.Deleted[ref] = d.KeptUntil()
+		}
+	}
+
 	for _, o := range incarnations {
-		list := &r.Kept
-		if o.Deleted() {
-			list = &r.Erased
-		} else if o.HoldsName() {
+		switch {
+		case o.Deleted():
+			continue
+		case o.HoldsName():
 			r.Current = api.Fields(o.Values()).Map(secret.Values)
-		} else {
+		default:
 			r.Rivals = append(r.Rivals, api.Fields(o.Values()).Map(secret.Values))
 		}
-		for _, rev := range o.Revs() {
-			for _, op := range rev.Ops {
-				if ref := strings.Trim(op.Value, `"`); isRef(ref) && !slices.Contains(*list, ref) {
-					*list = append(*list, ref)
-				}
+		for _, ref := range refsIn(o) {
+			delete(r.Deleted, ref)
+			if !slices.Contains(r.Kept, ref) {
+				r.Kept = append(r.Kept, ref)
 			}
 		}
 	}
-	r.Erased = slices.DeleteFunc(r.Erased, func(ref string) bool { return slices.Contains(r.Kept, ref) })
 	return r
+}
+
+// refsIn returns the references in all revisions of an incarnation, oldest first. It may repeat some.
+func refsIn(o *crdt.Object) (refs []string) {
+	for _, rev := range o.Revs() {
+		for _, op := range rev.Ops {
+			if ref := strings.Trim(op.Value, `"`); isRef(ref) {
+				refs = append(refs, ref)
+			}
+		}
+	}
+	return refs
+}
+
+// Split divides the deleted references into those that are still kept at a time, and those that must be erased. Both are sorted.
+func (r Refs) Split(now time.Time) (retained, erased []string) {
+	for _, ref := range slices.Sorted(maps.Keys(r.Deleted)) {
+		if now.Before(r.Deleted[ref]) {
+			retained = append(retained, ref)
+		} else {
+			erased = append(erased, ref)
+		}
+	}
+	return retained, erased
 }
 
 // Random returns a random value of letters and digits.
@@ -63,7 +97,8 @@ func Random(length int64) string {
 // DropUnknown removes the references from a spec whose values the cluster doesn't have. It returns a warning for each.
 func (r Refs) DropUnknown(key api.Key, f api.Fields) (warnings []string) {
 	for _, name := range f.Keys(secret.Values) {
-		if path := api.Child(secret.Values, name); isRef(f.String(path)) && !slices.Contains(r.Kept, f.String(path)) {
+		path := api.Child(secret.Values, name)
+		if ref := f.String(path); isRef(ref) && !slices.Contains(r.Kept, ref) && !slices.Contains(r.Retained, ref) {
 			delete(f, path)
 			warnings = append(warnings, fmt.Sprintf("%s: the value %s was erased, or belongs to another secret or cluster; set it with `peer secret set`", key, name))
 		}

@@ -52,7 +52,7 @@ const maxAside = 5
 func checkAside(r *record.Record, v host.Volume) error {
 	count := 0
 	for _, d := range r.Data {
-		if d.Volume == v.ID && d.Role == record.Aside && d.Claim.Machine == v.Claim.Machine {
+		if d.Volume == v.ID && d.Role == record.Aside && !d.Discarded && d.Claim.Machine == v.Claim.Machine {
 			count++
 		}
 	}

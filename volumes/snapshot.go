@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -25,7 +24,7 @@ type Cost struct {
 	Used, Copied int64
 	// Needs is the disk space for the snapshot, and Spare the space that is available.
 	Needs, Spare int64
-	// Evicts names the snapshot that is deleted for it, if there is one.
+	// Evicts names the snapshot that is discarded for it, if there is one.
 	Evicts string
 }
 
@@ -38,7 +37,12 @@ func SnapshotCost(ctx context.Context, s *Store, key api.Key) (Cost, error) {
 	n := s.name(key)
 	r, err := n.read()
 	cost := n.disk(home).cost(v.Size)
-	kept := slices.DeleteFunc(slices.Clone(r.Data), func(d *record.Data) bool { return d.Role != record.Snapshot || d.OfUpdate() })
+	var kept []*record.Data
+	for _, d := range r.Data {
+		if d.IsKeptSnapshot() && !d.OfUpdate() {
+			kept = append(kept, d)
+		}
+	}
 	if surplus := len(kept) - int(s.Known(ctx, key).snapshots().Keep); surplus >= 0 {
 		cost.Evicts = kept[surplus].Name
 	}
@@ -199,14 +203,12 @@ func (k Known) snapshots() volume.SnapshotPolicy {
 // isSurplus reports whether data is a snapshot beyond the number that is kept.
 func (k Known) isSurplus(r *record.Record, d *record.Data) bool {
 	recorded, _ := volume.ParseSnapshot(cmp.Or(k.Live, &volume.State{}).Fields[volume.FieldSnapshot])
-	return d.Role == record.Snapshot && r.Newer(d, recorded.From) >= k.snapshots().Keep
+	return d.IsKeptSnapshot() && r.Newer(d, recorded.From) >= k.snapshots().Keep
 }
 
-// keepsSnapshot returns how long a snapshot is kept, or 0 if a restore waits for it, or if the log can't tell.
+// keepsSnapshot returns how long a snapshot is kept, or 0 if the log can't tell.
 func (k Known) keepsSnapshot(d *record.Data) time.Duration {
 	switch {
-	case k.Live != nil && (k.Live.Request.From == d.From() || k.Live.Request.From == d.Name):
-		return 0
 	case d.Volume == "": // it is for a fork, whose other volumes may still be copied
 		return volume.Kept
 	case k.Live == nil && k.Deleted == "":

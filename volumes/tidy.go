@@ -40,17 +40,18 @@ type Known struct {
 	Restores string
 	// Disposable has the IDs of the volumes of forks that have had the name, separated by spaces.
 	Disposable string
+	// Erased is like Disposable, for the deleted volumes whose data an admin has had erased.
+	Erased string
+	// KeepIsNew means that the choice of the backups to keep has changed in the last day.
+	KeepIsNew bool
 }
 
-// deleted is shown as the role of a deleted volume's data.
-const deleted record.Role = "deleted"
-
-// role returns the role of data, as people see it.
+// role returns the role of data, as people see it unless it is discarded.
 func (k Known) role(d *record.Data) record.Role {
 	switch {
 	case d.Role == record.Partial || d.Role == record.Aside || d.Role == record.Snapshot:
 	case d.Volume == k.Deleted:
-		return deleted
+		return record.Deleted
 	case k.Deleted != "" || k.Live != nil && d.Volume != k.Live.ID:
 		return record.Aside
 	}
@@ -60,7 +61,7 @@ func (k Known) role(d *record.Data) record.Role {
 // isRetired reports whether no pod will write to data, unless a person brings it back.
 func (k Known) isRetired(d *record.Data) bool {
 	role := k.role(d)
-	return (role == record.Aside || role == deleted) && d.Volume != "" && len(d.Users) == 0
+	return (role == record.Aside || role == record.Deleted) && d.Volume != "" && len(d.Users) == 0
 }
 
 // surplusKept is how long a copy stays that is no longer needed.
@@ -70,8 +71,13 @@ const surplusKept = 10 * time.Minute
 func (k Known) keeps(d *record.Data) time.Duration {
 	switch {
 	case len(d.Users) > 0:
+	case k.isErased(d):
+		return time.Nanosecond
 	case k.isDisposed(d):
 		return surplusKept
+	case k.isAwaited(d):
+	case d.Discarded:
+		return volume.Kept
 	case d.Role == record.Aside:
 	case d.Role == record.Snapshot:
 		return k.keepsSnapshot(d)
@@ -83,6 +89,15 @@ func (k Known) keeps(d *record.Data) time.Duration {
 		return surplusKept
 	}
 	return 0
+}
+
+func (k Known) isErased(d *record.Data) bool {
+	return slices.Contains(strings.Fields(k.Erased), d.Volume)
+}
+
+// isAwaited reports whether the live volume is about to continue from data.
+func (k Known) isAwaited(d *record.Data) bool {
+	return k.Live != nil && k.Live.Request.From != "" && (k.Live.Request.From == d.From() || k.Live.Request.From == d.Name)
 }
 
 // isDisposed reports whether data is that of a fork's volume that is deleted, or has gone on without it.
@@ -137,43 +152,26 @@ func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 		}
 		for _, d := range r.Data {
 			d.Unwanted += passed
-			if k.keeps(d) == 0 {
+			switch {
+			case k.keeps(d) == 0:
 				d.Unwanted = 0
-			} else if (d.Unwanted >= k.keeps(d) || k.isSurplus(r, d)) && !n.disk(d).isPaired() {
+			case d.Unwanted < k.keeps(d) && !k.isSurplus(r, d), n.disk(d).isPaired():
+			case k.getsLastDay(d):
+				d.Discarded, d.Evicted, d.Unwanted = true, true, 0
+			default:
 				expired = append(expired, d.Name)
 			}
 			if k.isRetired(d) && n.disk(d).reservesSpace() {
 				_ = n.disk(d).trim() // it only saves space
 			}
 		}
+		expired = append(expired, n.crowding(r, k, expired)...)
 		return nil
 	})
 	for _, name := range expired {
 		err = errors.Join(err, n.discard(name, func(d *record.Data) bool { return k.keeps(d) > 0 }))
 	}
 	return err
-}
-
-// Discard deletes a snapshot, or data that was set aside, or whose volume was deleted.
-func (s *Store) Discard(ctx context.Context, key api.Key, data string) error {
-	if !slices.Contains(s.keys(), key) {
-		return api.Errorf(api.NotFound, "this machine has no data of %s; see `peer volume ls`", key)
-	}
-	n, k := s.name(key), s.Known(ctx, key)
-	unused := func(d *record.Data) bool {
-		return slices.Contains([]record.Role{record.Aside, record.Snapshot, deleted}, k.role(d))
-	}
-	r, _ := n.read() // discard reports the error
-	if d := r.Named(data); d != nil && n.disk(d).isPaired() && s.synced != nil {
-		return s.synced.discard(ctx, key, data, k, unused)
-	}
-
-	if err := n.receiving.take(ctx); err != nil {
-		return err
-	}
-	defer n.receiving.release()
-	k = s.Known(ctx, key)
-	return cmp.Or(n.tidy(0, k), n.discard(data, unused))
 }
 
 func notAside(name string) error {
@@ -226,7 +224,9 @@ func (s *Store) List(ctx context.Context) (list []Item) {
 		for _, d := range r.Data {
 			k := n.disk(d)
 			if d.Role == record.Snapshot { // there may be many
-				list = append(list, Item{Key: key, Data: *d, Dir: k.data(), Used: d.Bytes})
+				item := n.item(key, d, known)
+				item.Used = d.Bytes
+				list = append(list, item)
 				continue
 			}
 			if d.Role != record.Partial && !k.isPaired() && n.mu.TryLock() {
@@ -255,6 +255,9 @@ func (n *volumeDir) item(key api.Key, d *record.Data, known Known) Item {
 	}
 	if item.Role == record.Aside && d.Time.IsZero() {
 		item.Time = d.Written
+	}
+	if d.Discarded {
+		item.Role = record.Discarded
 	}
 	return item
 }

@@ -293,6 +293,7 @@ type Edit struct {
 	MustExist     bool                   `protobuf:"varint,6,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
 	MustNotExist  bool                   `protobuf:"varint,7,opt,name=must_not_exist,json=mustNotExist,proto3" json:"must_not_exist,omitempty"`
 	SwitchTo      *SwitchTo              `protobuf:"bytes,8,opt,name=switch_to,json=switchTo,proto3" json:"switch_to,omitempty"` // of EDIT_KIND_SWITCH
+	Implied       bool                   `protobuf:"varint,9,opt,name=implied,proto3" json:"implied,omitempty"`                  // of a deletion: the person has named a project or a file, not the object. A backup's password stays then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -383,6 +384,13 @@ func (x *Edit) GetSwitchTo() *SwitchTo {
 	return nil
 }
 
+func (x *Edit) GetImplied() bool {
+	if x != nil {
+		return x.Implied
+	}
+	return false
+}
+
 // SwitchTo asks for another target of an object's lifecycle.
 type SwitchTo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -464,7 +472,12 @@ type ApplyRequest struct {
 	Commit     string `protobuf:"bytes,6,opt,name=commit,proto3" json:"commit,omitempty"`                            // the git commit of the files, for the history
 	// If positive, the change set is on trial: the cluster follows its rollout, and undoes it after a failure if that is safe for the
 	// data. The rollout may stall for this long, and for at least two minutes. That needs 0.4.0 on the first reachable voter.
-	TrialMs       int64 `protobuf:"varint,7,opt,name=trial_ms,json=trialMs,proto3" json:"trial_ms,omitempty"`
+	TrialMs int64 `protobuf:"varint,7,opt,name=trial_ms,json=trialMs,proto3" json:"trial_ms,omitempty"`
+	// The person agrees that volumes and secrets are deleted, or begin anew while their deleted data is still kept. Without this, such
+	// a change set fails with the code Unconfirmed, and with a line for each. Forks don't need it.
+	Confirmed bool `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	// Erase the deleted volumes and secrets at once, also those that were deleted before. It takes the role admin.
+	Now           bool `protobuf:"varint,9,opt,name=now,proto3" json:"now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -546,6 +559,20 @@ func (x *ApplyRequest) GetTrialMs() int64 {
 		return x.TrialMs
 	}
 	return 0
+}
+
+func (x *ApplyRequest) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
+}
+
+func (x *ApplyRequest) GetNow() bool {
+	if x != nil {
+		return x.Now
+	}
+	return false
 }
 
 type Outcome struct {
@@ -9470,7 +9497,8 @@ type CheckSecretResponse struct {
 	Behind        []string               `protobuf:"bytes,1,rep,name=behind,proto3" json:"behind,omitempty"` // machines that have not confirmed
 	Deleted       bool                   `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	View          *View                  `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
-	MayHold       []string               `protobuf:"bytes,4,rep,name=may_hold,json=mayHold,proto3" json:"may_hold,omitempty"` // members that the namespace rules out, and that have not confirmed that they hold no value
+	MayHold       []string               `protobuf:"bytes,4,rep,name=may_hold,json=mayHold,proto3" json:"may_hold,omitempty"`                // members that the namespace rules out, and that have not confirmed that they hold no value
+	KeptUntilMs   int64                  `protobuf:"varint,5,opt,name=kept_until_ms,json=keptUntilMs,proto3" json:"kept_until_ms,omitempty"` // of a deleted secret whose values are not erased yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9531,6 +9559,13 @@ func (x *CheckSecretResponse) GetMayHold() []string {
 		return x.MayHold
 	}
 	return nil
+}
+
+func (x *CheckSecretResponse) GetKeptUntilMs() int64 {
+	if x != nil {
+		return x.KeptUntilMs
+	}
+	return 0
 }
 
 type ExportSecretRequest struct {
@@ -9723,7 +9758,7 @@ type VolumeData struct {
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | sync copy | empty | partial | set aside | deleted | snapshot
+	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | sync copy | empty | partial | set aside | deleted | snapshot | discarded
 	Generation    int64                  `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
 	TimeMs        int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it was last current, if that is known
 	Dir           string                 `protobuf:"bytes,7,opt,name=dir,proto3" json:"dir,omitempty"`
@@ -10301,6 +10336,82 @@ func (x *VolumeSnapshot) GetEvicts() string {
 	return ""
 }
 
+type DiscardDataRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`             // as in VolumeData
+	Confirmed     bool                   `protobuf:"varint,16,opt,name=confirmed,proto3" json:"confirmed,omitempty"` // as in ApplyRequest
+	Now           bool                   `protobuf:"varint,17,opt,name=now,proto3" json:"now,omitempty"`             // likewise
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DiscardDataRequest) Reset() {
+	*x = DiscardDataRequest{}
+	mi := &file_starling_proto_msgTypes[132]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiscardDataRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiscardDataRequest) ProtoMessage() {}
+
+func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[132]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiscardDataRequest.ProtoReflect.Descriptor instead.
+func (*DiscardDataRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{132}
+}
+
+func (x *DiscardDataRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *DiscardDataRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *DiscardDataRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DiscardDataRequest) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
+}
+
+func (x *DiscardDataRequest) GetNow() bool {
+	if x != nil {
+		return x.Now
+	}
+	return false
+}
+
 type DiscardDataResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -10309,7 +10420,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10321,7 +10432,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10334,7 +10445,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 type BackupsRequest struct {
@@ -10350,7 +10461,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10362,7 +10473,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10375,7 +10486,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10423,7 +10534,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10435,7 +10546,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10448,7 +10559,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -10476,7 +10587,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10488,7 +10599,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10501,7 +10612,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -10535,7 +10646,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10547,7 +10658,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10560,7 +10671,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *UserRole) GetRole() string {
@@ -10588,7 +10699,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10600,7 +10711,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10613,7 +10724,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -10654,7 +10765,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10666,7 +10777,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10679,7 +10790,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -10757,7 +10868,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10769,7 +10880,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10782,7 +10893,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -10829,7 +10940,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10841,7 +10952,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10854,7 +10965,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *UserInfo) GetName() string {
@@ -10921,7 +11032,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10933,7 +11044,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10946,7 +11057,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 type UsersResponse struct {
@@ -10960,7 +11071,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10972,7 +11083,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10985,7 +11096,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -11012,7 +11123,7 @@ func (x *UsersResponse) GetView() *View {
 type CanRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Right string                 `protobuf:"bytes,2,opt,name=right,proto3" json:"right,omitempty"` // read | change | enter | reveal | grant | privileged | manage
+	Right string                 `protobuf:"bytes,2,opt,name=right,proto3" json:"right,omitempty"` // read | change | enter | reveal | grant | erase | privileged | manage
 	// The object, in fields of its own: a user may ask about objects that only others can read.
 	ObjectKind      string `protobuf:"bytes,3,opt,name=object_kind,json=objectKind,proto3" json:"object_kind,omitempty"`
 	ObjectNamespace string `protobuf:"bytes,4,opt,name=object_namespace,json=objectNamespace,proto3" json:"object_namespace,omitempty"`
@@ -11023,7 +11134,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11035,7 +11146,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11048,7 +11159,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11097,7 +11208,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11109,7 +11220,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11122,7 +11233,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11155,7 +11266,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11167,7 +11278,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11180,7 +11291,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11198,7 +11309,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11210,7 +11321,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11223,7 +11334,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 type WakePodRequest struct {
@@ -11236,7 +11347,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11248,7 +11359,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11261,7 +11372,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11286,7 +11397,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11298,7 +11409,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11311,7 +11422,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{148}
+	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -11334,7 +11445,7 @@ const file_starling_proto_rawDesc = "" +
 	"askManager\x1a@\n" +
 	"\x12SilentSinceMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xf1\x02\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x8b\x03\n" +
 	"\x04Edit\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.starling.v1.EditKindR\x04kind\x12\"\n" +
 	"\x03key\x18\x02 \x01(\v2\x10.starling.v1.KeyR\x03key\x125\n" +
@@ -11344,7 +11455,8 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"must_exist\x18\x06 \x01(\bR\tmustExist\x12$\n" +
 	"\x0emust_not_exist\x18\a \x01(\bR\fmustNotExist\x122\n" +
-	"\tswitch_to\x18\b \x01(\v2\x15.starling.v1.SwitchToR\bswitchTo\x1a9\n" +
+	"\tswitch_to\x18\b \x01(\v2\x15.starling.v1.SwitchToR\bswitchTo\x12\x18\n" +
+	"\aimplied\x18\t \x01(\bR\aimplied\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
@@ -11352,7 +11464,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x12\n" +
 	"\x04mode\x18\x02 \x01(\tR\x04mode\x12\x12\n" +
 	"\x04skip\x18\x03 \x03(\tR\x04skip\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xd9\x01\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\x89\x02\n" +
 	"\fApplyRequest\x12'\n" +
 	"\x05edits\x18\x01 \x03(\v2\x11.starling.v1.EditR\x05edits\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
@@ -11361,7 +11473,9 @@ const file_starling_proto_rawDesc = "" +
 	"\vno_snapshot\x18\x05 \x01(\bR\n" +
 	"noSnapshot\x12\x16\n" +
 	"\x06commit\x18\x06 \x01(\tR\x06commit\x12\x19\n" +
-	"\btrial_ms\x18\a \x01(\x03R\atrialMs\"\xb5\x01\n" +
+	"\btrial_ms\x18\a \x01(\x03R\atrialMs\x12\x1c\n" +
+	"\tconfirmed\x18\b \x01(\bR\tconfirmed\x12\x10\n" +
+	"\x03now\x18\t \x01(\bR\x03now\"\xb5\x01\n" +
 	"\aOutcome\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -12166,12 +12280,13 @@ const file_starling_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\acurrent\x18\x02 \x03(\tR\acurrent\x12\x16\n" +
 	"\x06erased\x18\x03 \x03(\tR\x06erased\x12\x1a\n" +
-	"\bwithheld\x18\x04 \x01(\bR\bwithheld\"\x89\x01\n" +
+	"\bwithheld\x18\x04 \x01(\bR\bwithheld\"\xad\x01\n" +
 	"\x13CheckSecretResponse\x12\x16\n" +
 	"\x06behind\x18\x01 \x03(\tR\x06behind\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\bR\adeleted\x12%\n" +
 	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x19\n" +
-	"\bmay_hold\x18\x04 \x03(\tR\amayHold\"M\n" +
+	"\bmay_hold\x18\x04 \x03(\tR\amayHold\x12\"\n" +
+	"\rkept_until_ms\x18\x05 \x01(\x03R\vkeptUntilMs\"M\n" +
 	"\x13ExportSecretRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\".\n" +
@@ -12250,7 +12365,13 @@ const file_starling_proto_rawDesc = "" +
 	"\x05needs\x18\b \x01(\x03R\x05needs\x12\x14\n" +
 	"\x05spare\x18\t \x01(\x03R\x05spare\x12\x16\n" +
 	"\x06evicts\x18\n" +
-	" \x01(\tR\x06evicts\"\x15\n" +
+	" \x01(\tR\x06evicts\"\x9c\x01\n" +
+	"\x12DiscardDataRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1c\n" +
+	"\tconfirmed\x18\x10 \x01(\bR\tconfirmed\x12\x10\n" +
+	"\x03now\x18\x11 \x01(\bR\x03nowJ\x04\b\x04\x10\x10\"\x15\n" +
 	"\x13DiscardDataResponse\"\xa2\x01\n" +
 	"\x0eBackupsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
@@ -12336,7 +12457,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\x8e!\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\x96!\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -12397,8 +12518,8 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"SendVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12:\n" +
 	"\fImportVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
-	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12H\n" +
-	"\vDiscardData\x12\x17.starling.v1.VolumeData\x1a .starling.v1.DiscardDataResponse\x12M\n" +
+	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12P\n" +
+	"\vDiscardData\x12\x1f.starling.v1.DiscardDataRequest\x1a .starling.v1.DiscardDataResponse\x12M\n" +
 	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12;\n" +
 	"\x04Fork\x12\x18.starling.v1.ForkRequest\x1a\x19.starling.v1.ForkResponse\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
@@ -12416,7 +12537,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 166)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -12552,46 +12673,47 @@ var file_starling_proto_goTypes = []any{
 	(*ForkRequest)(nil),              // 131: starling.v1.ForkRequest
 	(*ForkResponse)(nil),             // 132: starling.v1.ForkResponse
 	(*VolumeSnapshot)(nil),           // 133: starling.v1.VolumeSnapshot
-	(*DiscardDataResponse)(nil),      // 134: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),           // 135: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 136: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 137: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 138: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 139: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 140: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 141: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 142: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 143: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 144: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 145: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 146: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 147: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 148: starling.v1.AwaitRequestsResponse
-	(*WakePodRequest)(nil),           // 149: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 150: starling.v1.WakePodResponse
-	nil,                              // 151: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 152: starling.v1.Edit.FieldsEntry
-	nil,                              // 153: starling.v1.Object.FieldsEntry
-	nil,                              // 154: starling.v1.Object.StatusEntry
-	nil,                              // 155: starling.v1.Traffic.MissingEntry
-	nil,                              // 156: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 157: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 158: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 159: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 160: starling.v1.Finding.FiguresEntry
-	nil,                              // 161: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 162: starling.v1.StepCall.FieldsEntry
-	nil,                              // 163: starling.v1.StepCall.PreviousEntry
-	nil,                              // 164: starling.v1.StepResult.OutputsEntry
-	nil,                              // 165: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 166: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 167: starling.v1.ForkResponse.SettingsEntry
+	(*DiscardDataRequest)(nil),       // 134: starling.v1.DiscardDataRequest
+	(*DiscardDataResponse)(nil),      // 135: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),           // 136: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 137: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 138: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 139: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 140: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 141: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 142: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 143: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 144: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 145: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 146: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 147: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 148: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 149: starling.v1.AwaitRequestsResponse
+	(*WakePodRequest)(nil),           // 150: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 151: starling.v1.WakePodResponse
+	nil,                              // 152: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 153: starling.v1.Edit.FieldsEntry
+	nil,                              // 154: starling.v1.Object.FieldsEntry
+	nil,                              // 155: starling.v1.Object.StatusEntry
+	nil,                              // 156: starling.v1.Traffic.MissingEntry
+	nil,                              // 157: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 158: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 159: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 160: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 161: starling.v1.Finding.FiguresEntry
+	nil,                              // 162: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 163: starling.v1.StepCall.FieldsEntry
+	nil,                              // 164: starling.v1.StepCall.PreviousEntry
+	nil,                              // 165: starling.v1.StepResult.OutputsEntry
+	nil,                              // 166: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 167: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 168: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	151, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	152, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	152, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	153, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -12622,8 +12744,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	153, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	154, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	154, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	155, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	29,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	28,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -12637,7 +12759,7 @@ var file_starling_proto_depIdxs = []int32{
 	60,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	56,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	36,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	155, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	156, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	31,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	38,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -12669,7 +12791,7 @@ var file_starling_proto_depIdxs = []int32{
 	100, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	60,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 80: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	156, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	157, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	64,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	67,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 84: starling.v1.ExecStart.key:type_name -> starling.v1.Key
@@ -12678,7 +12800,7 @@ var file_starling_proto_depIdxs = []int32{
 	65,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	2,   // 88: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
 	2,   // 89: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	157, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	158, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	71,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 92: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	3,   // 93: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -12693,12 +12815,12 @@ var file_starling_proto_depIdxs = []int32{
 	90,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	2,   // 103: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	94,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	158, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	159, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	3,   // 106: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	2,   // 107: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	2,   // 108: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	2,   // 109: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	159, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	160, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	95,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	98,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	89,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -12706,24 +12828,24 @@ var file_starling_proto_depIdxs = []int32{
 	94,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	2,   // 116: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	2,   // 117: starling.v1.Finding.object:type_name -> starling.v1.Key
-	160, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	161, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	102, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	2,   // 120: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
 	100, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	100, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	3,   // 123: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	161, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	162, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	3,   // 125: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	107, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	2,   // 127: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	162, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	163, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	164, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	163, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	164, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	165, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	110, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	165, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	166, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	3,   // 133: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	3,   // 134: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	166, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	167, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	2,   // 136: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	2,   // 137: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	3,   // 138: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
@@ -12735,148 +12857,149 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 144: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
 	2,   // 145: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
 	133, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	167, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	168, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
 	8,   // 148: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 149: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	2,   // 150: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 151: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	137, // 152: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	138, // 153: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	138, // 154: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	142, // 155: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 156: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	138, // 157: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	142, // 158: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 159: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 160: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	119, // 161: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 162: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 163: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 164: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 165: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	25,  // 166: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	22,  // 167: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	24,  // 168: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	27,  // 169: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	33,  // 170: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	37,  // 171: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	47,  // 172: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	51,  // 173: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	53,  // 174: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	54,  // 175: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	61,  // 176: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	63,  // 177: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	63,  // 178: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	66,  // 179: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	69,  // 180: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	70,  // 181: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	73,  // 182: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	75,  // 183: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	77,  // 184: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	79,  // 185: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	139, // 186: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	140, // 187: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	143, // 188: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	145, // 189: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	81,  // 190: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	85,  // 191: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	82,  // 192: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	84,  // 193: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	88,  // 194: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	92,  // 195: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	96,  // 196: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	41,  // 197: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	44,  // 198: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	99,  // 199: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	101, // 200: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	147, // 201: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	149, // 202: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 203: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	114, // 204: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	112, // 205: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	106, // 206: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	109, // 207: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	81,  // 208: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	116, // 209: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	117, // 210: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	120, // 211: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	121, // 212: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	123, // 213: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	125, // 214: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	127, // 215: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	81,  // 216: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	81,  // 217: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	135, // 218: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	129, // 219: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	130, // 220: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	131, // 221: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	104, // 222: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 223: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 224: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 225: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 226: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	26,  // 227: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	23,  // 228: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 229: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	30,  // 230: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	34,  // 231: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	39,  // 232: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	49,  // 233: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	52,  // 234: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	32,  // 235: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	55,  // 236: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	62,  // 237: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	68,  // 238: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	68,  // 239: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	66,  // 240: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	69,  // 241: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	72,  // 242: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	74,  // 243: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	76,  // 244: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	78,  // 245: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	80,  // 246: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	141, // 247: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	141, // 248: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	144, // 249: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	146, // 250: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	87,  // 251: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	87,  // 252: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	83,  // 253: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	87,  // 254: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	91,  // 255: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	93,  // 256: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	97,  // 257: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	42,  // 258: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	45,  // 259: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	103, // 260: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	102, // 261: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	148, // 262: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	150, // 263: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 264: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	115, // 265: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	113, // 266: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	108, // 267: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	111, // 268: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	116, // 269: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	81,  // 270: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	118, // 271: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	81,  // 272: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	122, // 273: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	124, // 274: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	126, // 275: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	128, // 276: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	81,  // 277: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	81,  // 278: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	136, // 279: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	134, // 280: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	133, // 281: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	132, // 282: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	105, // 283: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	223, // [223:284] is the sub-list for method output_type
-	162, // [162:223] is the sub-list for method input_type
-	162, // [162:162] is the sub-list for extension type_name
-	162, // [162:162] is the sub-list for extension extendee
-	0,   // [0:162] is the sub-list for field type_name
+	2,   // 150: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
+	2,   // 151: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 152: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	138, // 153: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	139, // 154: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	139, // 155: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	143, // 156: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 157: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	139, // 158: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	143, // 159: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 160: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 161: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	119, // 162: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 163: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 164: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 165: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 166: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	25,  // 167: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	22,  // 168: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	24,  // 169: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	27,  // 170: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	33,  // 171: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	37,  // 172: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	47,  // 173: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	51,  // 174: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	53,  // 175: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	54,  // 176: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	61,  // 177: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	63,  // 178: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	63,  // 179: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	66,  // 180: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	69,  // 181: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	70,  // 182: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	73,  // 183: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	75,  // 184: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	77,  // 185: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	79,  // 186: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	140, // 187: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	141, // 188: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	144, // 189: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	146, // 190: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	81,  // 191: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	85,  // 192: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	82,  // 193: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	84,  // 194: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	88,  // 195: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	92,  // 196: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	96,  // 197: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	41,  // 198: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	44,  // 199: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	99,  // 200: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	101, // 201: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	148, // 202: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	150, // 203: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 204: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	114, // 205: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	112, // 206: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	106, // 207: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	109, // 208: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	81,  // 209: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	116, // 210: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	117, // 211: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	120, // 212: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	121, // 213: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	123, // 214: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	125, // 215: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	127, // 216: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	81,  // 217: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	81,  // 218: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	136, // 219: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	134, // 220: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	130, // 221: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	131, // 222: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	104, // 223: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 224: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 225: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 226: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 227: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	26,  // 228: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	23,  // 229: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 230: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	30,  // 231: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	34,  // 232: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	39,  // 233: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	49,  // 234: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	52,  // 235: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	32,  // 236: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	55,  // 237: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	62,  // 238: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	68,  // 239: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	68,  // 240: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	66,  // 241: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	69,  // 242: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	72,  // 243: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	74,  // 244: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	76,  // 245: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	78,  // 246: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	80,  // 247: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	142, // 248: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	142, // 249: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	145, // 250: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	147, // 251: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	87,  // 252: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	87,  // 253: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	83,  // 254: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	87,  // 255: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	91,  // 256: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	93,  // 257: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	97,  // 258: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	42,  // 259: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	45,  // 260: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	103, // 261: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	102, // 262: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	149, // 263: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	151, // 264: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 265: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	115, // 266: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	113, // 267: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	108, // 268: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	111, // 269: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	116, // 270: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	81,  // 271: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	118, // 272: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	81,  // 273: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	122, // 274: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	124, // 275: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	126, // 276: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	128, // 277: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	81,  // 278: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	81,  // 279: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	137, // 280: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	135, // 281: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	133, // 282: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	132, // 283: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	105, // 284: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	224, // [224:285] is the sub-list for method output_type
+	163, // [163:224] is the sub-list for method input_type
+	163, // [163:163] is the sub-list for extension type_name
+	163, // [163:163] is the sub-list for extension extendee
+	0,   // [0:163] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -12891,7 +13014,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   166,
+			NumMessages:   167,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -7,6 +7,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"starling.dev/starling/api"
@@ -158,6 +159,10 @@ func (s Secret) Check(ctx context.Context) error {
 	}
 
 	key, state, where, warning := client.KeyOf(s.Key), "up to date", "all machines", ""
+	if until := got.GetKeptUntilMs(); until != 0 {
+		return fmt.Errorf("%s is deleted, but its values are kept until %s; `peer delete %[1]s --now` erases them",
+			key, time.UnixMilli(until).Format(time.RFC3339))
+	}
 	if got.GetDeleted() {
 		state = "erased"
 	}

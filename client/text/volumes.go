@@ -28,7 +28,7 @@ func (s Style) Volumes(list []*apiv1.VolumeData) string {
 			remark = "before change set " + d.GetBefore()
 		}
 		rows = append(rows, []string{key.String(), name, d.GetRole(), fmt.Sprint(d.GetGeneration()), used, limit, age, remark})
-		if d.GetRole() == "set aside" || d.GetRole() == "deleted" {
+		if d.GetRole() == "set aside" || d.GetRole() == "deleted" || d.GetRole() == "discarded" {
 			dirs += fmt.Sprintf("%s of %s is in %s\n", name, key, d.GetDir())
 		}
 	}

@@ -16,7 +16,7 @@ func (s Style) Applied(a *apiv1.ApplyResponse) string {
 	}
 	for _, o := range a.GetOutcomes() {
 		fmt.Fprintf(&b, "%s %s", client.KeyOf(o.GetKey()), o.GetResult())
-		if o.GetRev() != "" && o.GetResult() != "deleted" {
+		if o.GetRev() != "" && o.GetResult() != "deleted" && o.GetResult() != "erased" {
 			fmt.Fprintf(&b, " (revision %s)", o.GetRev())
 		}
 		b.WriteByte('\n')

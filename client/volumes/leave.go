@@ -54,7 +54,7 @@ func isUnique(d *apiv1.VolumeData, all []*apiv1.VolumeData, unheld []api.Key) bo
 		isHome := func(o *apiv1.VolumeData) bool { return o.GetRole() == "home" && client.KeyOf(o.GetKey()) == key }
 		return slices.Contains(unheld, key) || !slices.ContainsFunc(all, isHome)
 	}
-	return slices.Contains([]string{"set aside", "deleted", "snapshot"}, d.GetRole())
+	return slices.Contains([]string{"set aside", "deleted", "snapshot", "discarded"}, d.GetRole())
 }
 
 // HeldOn is like [HomesOn], without the volumes whose data that machine fails to use.

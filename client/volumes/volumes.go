@@ -52,8 +52,9 @@ func (v Volume) patch(field, value string) *apiv1.Edit {
 	return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: v.Key, Fields: api.Fields{field: value}}
 }
 
+// write needs no question: it creates a volume only to fill it, and deletes only one that it could not fill.
 func (v Volume) write(ctx context.Context, message string, e *apiv1.Edit) error {
-	_, err := v.Peer.Apply(ctx, &apiv1.ApplyRequest{Author: v.Author, Message: message, Edits: []*apiv1.Edit{e}})
+	_, err := v.Peer.Apply(ctx, &apiv1.ApplyRequest{Author: v.Author, Message: message, Edits: []*apiv1.Edit{e}, Confirmed: true})
 	return err
 }
 
@@ -278,16 +279,4 @@ func (v Volume) replace(ctx context.Context, message string, r volume.Request) e
 		return err
 	}
 	return v.arrived(ctx, volume.StepHold, r.Machine)
-}
-
-// Discard deletes a snapshot, or data that was set aside.
-func (v Volume) Discard(ctx context.Context, data string) error {
-	d, err := v.find(ctx, data)
-	if err == nil {
-		_, err = v.Peer.DiscardData(ctx, d)
-	}
-	if err == nil {
-		v.Print(fmt.Sprintf("%s of %s deleted\n", data, client.KeyOf(v.Key)))
-	}
-	return err
 }

@@ -27,6 +27,9 @@ func (d *Data) From() string {
 // UpdateTag begins the tag of a snapshot that an automatic update has taken.
 const UpdateTag = "update-"
 
+// IsKeptSnapshot reports whether data counts among the snapshots that a volume keeps.
+func (d *Data) IsKeptSnapshot() bool { return d.Role == Snapshot && !d.Discarded }
+
 // OfUpdate reports whether an automatic update has taken a snapshot.
 func (d *Data) OfUpdate() bool { return strings.HasPrefix(d.Tag, UpdateTag) }
 
@@ -34,7 +37,7 @@ func (d *Data) OfUpdate() bool { return strings.HasPrefix(d.Tag, UpdateTag) }
 // newest until the log has recorded its [Data.From], so that a failed change evicts nothing.
 func (r *Record) Newer(snapshot *Data, recorded string) int64 {
 	later := slices.Clone(r.Data[slices.Index(r.Data, snapshot)+1:])
-	later = slices.DeleteFunc(later, func(d *Data) bool { return d.Role != Snapshot || d.OfUpdate() != snapshot.OfUpdate() })
+	later = slices.DeleteFunc(later, func(d *Data) bool { return !d.IsKeptSnapshot() || d.OfUpdate() != snapshot.OfUpdate() })
 	if n := len(later); n > 0 && later[n-1].From() != recorded {
 		return int64(n - 1)
 	}

@@ -276,7 +276,7 @@ type StarlingClient interface {
 	// Backups lists the backups of a volume, and verifies or fetches them on request.
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
-	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
+	DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
@@ -638,7 +638,7 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Backups")),
 			connect.WithClientOptions(opts...),
 		),
-		discardData: connect.NewClient[v1.VolumeData, v1.DiscardDataResponse](
+		discardData: connect.NewClient[v1.DiscardDataRequest, v1.DiscardDataResponse](
 			httpClient,
 			baseURL+StarlingDiscardDataProcedure,
 			connect.WithSchema(starlingMethods.ByName("DiscardData")),
@@ -724,7 +724,7 @@ type starlingClient struct {
 	sendVolume       *connect.Client[v1.Chunk, v1.Chunk]
 	importVolume     *connect.Client[v1.Chunk, v1.Chunk]
 	backups          *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
-	discardData      *connect.Client[v1.VolumeData, v1.DiscardDataResponse]
+	discardData      *connect.Client[v1.DiscardDataRequest, v1.DiscardDataResponse]
 	takeSnapshot     *connect.Client[v1.TakeSnapshotRequest, v1.VolumeSnapshot]
 	fork             *connect.Client[v1.ForkRequest, v1.ForkResponse]
 	debug            *connect.Client[v1.DebugRequest, v1.DebugResponse]
@@ -1180,7 +1180,7 @@ func (c *starlingClient) Backups(ctx context.Context, req *v1.BackupsRequest) (*
 }
 
 // DiscardData calls starling.v1.Starling.DiscardData.
-func (c *starlingClient) DiscardData(ctx context.Context, req *v1.VolumeData) (*v1.DiscardDataResponse, error) {
+func (c *starlingClient) DiscardData(ctx context.Context, req *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error) {
 	response, err := c.discardData.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
@@ -1329,7 +1329,7 @@ type StarlingHandler interface {
 	// Backups lists the backups of a volume, and verifies or fetches them on request.
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
-	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
+	DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
@@ -2072,7 +2072,7 @@ func (UnimplementedStarlingHandler) Backups(context.Context, *v1.BackupsRequest)
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Backups is not implemented"))
 }
 
-func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error) {
+func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DiscardData is not implemented"))
 }
 

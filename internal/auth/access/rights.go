@@ -23,6 +23,7 @@ const (
 	Reveal Right = "reveal"
 	Grant  Right = "grant"
 	Audit  Right = "audit"
+	Erase  Right = "erase"
 	// Privileged covers everything that equals root on a machine. Like Manage, it exists only for the whole cluster.
 	Privileged Right = "privileged"
 	Manage     Right = "manage"
@@ -47,6 +48,7 @@ var rights = map[Right]struct {
 	Reveal:     {"reveal secrets", []string{operator, admin}},
 	Grant:      {"grant roles", []string{admin}},
 	Audit:      {"read the audit trail", []string{admin}},
+	Erase:      {"erase data at once", []string{admin}},
 	Privileged: {"act on machines or across namespaces, which equals root", []string{privileged, admin}},
 	Manage:     {"manage machines and users", []string{admin}},
 }

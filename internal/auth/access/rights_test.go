@@ -132,7 +132,7 @@ func TestEveryObjectOfARequestNeedsTheRight(t *testing.T) {
 		"Status":      &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Machine", Name: "m1"}, Net: true},
 		"Logs":        &apiv1.LogsRequest{Key: &apiv1.Key{Kind: "Pod", Namespace: AnyNamespace, Name: "a"}},
 		"Exec":        &apiv1.ExecInput{},
-		"DiscardData": &apiv1.VolumeData{Name: "m1/1"},
+		"DiscardData": &apiv1.DiscardDataRequest{Name: "m1/1"},
 		"Reveal":      &apiv1.RevealRequest{Key: &apiv1.Key{Kind: "Secret", Name: "a"}},
 	} {
 		if err := userWith("admin/shop").mayAsk(call, request); api.CodeOf(err) != api.Forbidden {

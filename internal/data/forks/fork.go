@@ -239,7 +239,7 @@ func (f Forker) copier(req *apiv1.ForkRequest) snapshots.Taker {
 		take.Fork, take.FromBackup, take.BeforeMs = req.GetName(), fromBackup, req.GetBeforeMs()
 		return own.TakeOn(ctx, machine, take)
 	}
-	copier.DiscardOn = func(ctx context.Context, d *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
+	copier.DiscardOn = func(ctx context.Context, d *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
 		d.Key = wire.KeyTo(volume.Key(req.GetName(), d.GetKey().GetName()))
 		return own.DiscardOn(ctx, d)
 	}

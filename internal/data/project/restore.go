@@ -18,7 +18,7 @@ import (
 
 // Restore returns the change that gives a project the specs of a revision, which is named by its number or its change set. Without a
 // name, that is the [previous] one, unless the newest is a rollback itself. Secrets and volumes stay, and so do the jobs that have
-// migrated them.
+// migrated them. Deleted ones come back as they were last, while their data is kept.
 func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	revisions := Revisions(c, namespace)
 	outcomes := Outcomes(c, revisions)
@@ -28,6 +28,9 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	}
 
 	r := restore{core: c, stamp: revisions[target].stamp()}
+	if newest := len(revisions) - 1; outcomes[newest].isEmpty {
+		r.deletion = revisions[newest].Set
+	}
 	for _, key := range keysOf(revisions) {
 		if fault := r.add(key); fault != nil {
 			return rollback.Change{}, fault
@@ -152,6 +155,8 @@ type restore struct {
 	rollback.Change
 	core  *peer.Core
 	stamp uint64
+	// deletion names the change set that has deleted the project, or is empty. All its data comes back, also that of a failed revision.
+	deletion string
 	// keptJobs has the specs of the jobs that stay.
 	keptJobs []api.Fields
 }
@@ -163,6 +168,12 @@ func (r *restore) warn(format string, args ...any) {
 // add adds the edit of one object, if it needs one.
 func (r *restore) add(key api.Key) *api.Error {
 	edit, fault := rollback.At(r.core, key, r.stamp)
+	if d, isKept := peer.KeptDeletion(r.core, key); isKept && (edit.Kind != peer.EditDelete || rollback.SetOf(d.Rev) == r.deletion) {
+		edit, fault = rollback.To(key, d.Object, d.Object.Heads())
+		edit.Undo = true
+		r.Edits = append(r.Edits, edit)
+		return fault
+	}
 	if fault != nil || !rollback.ChangesSpec(r.core, edit) {
 		return fault
 	}
@@ -170,7 +181,7 @@ func (r *restore) add(key api.Key) *api.Error {
 	exists = exists && !seen.Object.Deleted
 
 	switch {
-	case edit.Kind == peer.EditDelete && (admit.Sealed(key) || volume.Is(key)):
+	case edit.Kind == peer.EditDelete && peer.HoldsData(key):
 	case edit.Kind == peer.EditDelete && key.Namespace == api.DefaultNamespace: // it may be a setting of the cluster, or anybody's app
 		r.warn("%s is newer, and stays, since it is in the namespace default", key)
 	case admit.Sealed(key) && !exists:

@@ -55,19 +55,20 @@ func OfObject(c *peer.Core, key api.Key, o *crdt.Object, to string) (Change, *ap
 
 // with completes a change. It fails if none of the edits may be written.
 func (c Change) with(edits []peer.Edit) (Change, *api.Error) {
-	rest, secrets := AsUndo(edits)
-	c.Edits, c.Warnings = rest, append(c.Warnings, secrets...)
+	rest, kept := AsUndo(edits)
+	c.Edits, c.Warnings = rest, append(c.Warnings, kept...)
 	if len(rest) == 0 {
 		return Change{}, api.Errorf(api.Invalid, "%s", strings.Join(c.Warnings, "\n"))
 	}
 	return c, nil
 }
 
-// AsUndo marks edits as those of a rollback. It leaves out the deletions of secrets, and warns of them.
+// AsUndo marks edits as those of a rollback. It leaves out the deletions of volumes and secrets, and warns of them.
 func AsUndo(edits []peer.Edit) (rest []peer.Edit, warnings []string) {
 	for _, e := range edits {
-		if e.Undo = true; e.Kind == peer.EditDelete && admit.Sealed(e.Key) {
-			warnings = append(warnings, e.Key.String()+" was kept, because deleting a secret can't be undone; to erase it, run `peer delete`")
+		e.Undo = true
+		if e.Deletes() && peer.HoldsData(e.Key) {
+			warnings = append(warnings, fmt.Sprintf("%s was kept, since no rollback deletes data; `peer delete %[1]s` does", e.Key))
 		} else {
 			rest = append(rest, e)
 		}
@@ -129,7 +130,7 @@ func undoSet(c *peer.Core, set string, only []api.Key) ([]peer.Edit, *api.Error)
 				if hex.EncodeToString(rev.Set[:6]) != set || (len(only) > 0 && !slices.Contains(only, key)) {
 					continue
 				}
-				if IsMark(rev) {
+				if IsMark(rev) || peer.IsErasure(rev) {
 					continue
 				}
 				edit, fault := Undo(key, o, rev)

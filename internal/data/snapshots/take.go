@@ -23,7 +23,7 @@ type Taker struct {
 	// TakeOn passes a request to any machine, this one included.
 	TakeOn func(ctx context.Context, machine string, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error)
 	// DiscardOn deletes data on any machine, whatever the caller's rights.
-	DiscardOn func(context.Context, *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error)
+	DiscardOn func(context.Context, *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error)
 	// Failure words the problem of one volume, with its key, its machine and the cause. Remedy follows all. Both are optional.
 	Failure, Remedy string
 }
@@ -112,18 +112,19 @@ func (t Taker) Failed(list []*apiv1.VolumeSnapshot) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	const remedy = "Nothing was changed. `peer volume discard` makes room. To go on without snapshots, apply or deploy with --snapshot=false"
+	const remedy = "Nothing was changed. `peer volume discard --now` makes room. " +
+		"To go on without snapshots, apply or deploy with --snapshot=false"
 	return wire.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), cmp.Or(t.Remedy, remedy)))
 }
 
-// Discard deletes the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the
+// Discard erases the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the
 // caller may have lost the right to the volumes meanwhile.
 func (t Taker) Discard(ctx context.Context, list []*apiv1.VolumeSnapshot) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), costWithin)
 	defer cancel()
 	for _, s := range list {
 		if s.GetName() != "" {
-			_, _ = t.DiscardOn(ctx, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
+			_, _ = t.DiscardOn(ctx, &apiv1.DiscardDataRequest{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName(), Now: true})
 		}
 	}
 }

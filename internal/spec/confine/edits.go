@@ -106,7 +106,7 @@ func (r *Result) endIfEmpty(c *peer.Core, name string) *api.Error {
 	deleted := map[api.Key]bool{}
 	creates := false
 	for _, e := range r.Edits {
-		if namespace.Of(e.Key) == name && deletes(e) {
+		if namespace.Of(e.Key) == name && e.Deletes() {
 			deleted[e.Key] = true
 		}
 		creates = creates || (e.Key.Namespace == name && e.Kind == peer.EditApply)
@@ -124,10 +124,6 @@ func (r *Result) endIfEmpty(c *peer.Core, name string) *api.Error {
 		r.Edits, r.Exempt = append(r.Edits, peer.Edit{Kind: peer.EditDelete, Key: key}), append(r.Exempt, key)
 	}
 	return nil
-}
-
-func deletes(e peer.Edit) bool {
-	return e.Kind == peer.EditDelete || (e.Kind == peer.EditSwitch && e.Switch.Target == lifecycle.Deleted)
 }
 
 // Objects returns the live objects of a namespace that have no parent, sorted by key.

@@ -55,6 +55,8 @@ func status(code string) connect.Code {
 		return connect.CodeAborted
 	case api.Unauthorized, api.Forbidden, api.LoginRefused, api.TokenInvalid, api.TokenUsed, api.TokenExpired:
 		return connect.CodePermissionDenied
+	case api.Unconfirmed:
+		return connect.CodeFailedPrecondition
 	case api.TimedOut:
 		return connect.CodeDeadlineExceeded
 	case api.MachineUnreachable, api.MachineSilent, api.RuntimeUnavailable:

@@ -22,6 +22,10 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 	if fault != nil {
 		return nil, wire.Error(fault)
 	}
+	set, notes, err := w.limitDeletions(ctx, set)
+	if err != nil {
+		return nil, err
+	}
 	set, confined, err := w.confine(ctx, set)
 	if err != nil {
 		return nil, err
@@ -38,6 +42,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 			return fault
 		}
 		plans, fault = c.Plan(who, edits)
+		notes = append(notes, set.losses(c, edits)...)
 		for _, p := range plans {
 			out.Objects = append(out.Objects, present.Plan(c, p))
 		}
@@ -57,7 +62,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 			return nil
 		})
 	})
-	out.Warnings = slices.Concat(confined.Notes, warnings, prepared.Notes, wanted.Warnings)
+	out.Warnings = slices.Concat(notes, confined.Notes, warnings, prepared.Notes, wanted.Warnings)
 	out.Snapshots = w.Snapshots.Estimate(ctx, wanted)
 	return out, nil
 }

@@ -20,6 +20,10 @@ type Set struct {
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
 
+	Consent Consent
+	// Implied lists the objects that are deleted with a project or a file, and not by their names.
+	Implied []api.Key
+
 	// Guard is set once the edits are as forks may have them. Exempt lists the forks' Namespaces whose edits take no right.
 	Guard  confine.Guard
 	Exempt []api.Key

@@ -46,7 +46,8 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 		if fault != nil || len(p.Takes) == 0 {
 			return fault
 		}
-		return cmp.Or(w.Privileges.MayWeaken(caller, c, prepared.Edits), w.mayMark(caller, c, author, p, prepared.Edits))
+		return cmp.Or(w.Privileges.MayWeaken(caller, c, prepared.Edits), w.mayMark(caller, c, author, p, prepared.Edits),
+			set.checkLosses(c, author, prepared.Edits))
 	})
 	return p, err
 }

@@ -42,9 +42,24 @@ type Writer struct {
 	Warn func(lifecycle.Edited) []string
 }
 
-// Write confines a change set if it is for a fork, and takes it through the stages of write. If one fails, nothing
-// is written, and the snapshots are discarded.
+// Write limits the deletions of a change set, confines it if it is for a fork, and takes it through the stages of write. If one fails,
+// nothing is written, and the snapshots are discarded.
 func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error) {
+	set, kept, err := w.limitDeletions(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	out, err := w.writeConfined(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+
+	w.eraseVolumes(ctx, out.GetOutcomes())
+	out.Warnings = append(out.Warnings, kept...)
+	return out, nil
+}
+
+func (w Writer) writeConfined(ctx context.Context, set Set) (*apiv1.ApplyResponse, error) {
 	// A question to the core takes as long as a write. So a set that can be repeated without cost first assumes that it is for no fork.
 	if set.Guard != nil || set.isCheap() {
 		out, err := w.write(ctx, set)
@@ -146,6 +161,9 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
 			refusal = cmp.Or(set.checkForks(c, p.Edits), w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits))
+			if refusal == nil {
+				refusal = set.checkLosses(c, who, p.Edits)
+			}
 			return refusal == nil && look(c)
 		}
 		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Look: permitted})

@@ -44,14 +44,14 @@ func (s Checker) Confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 	deadline := time.Now().Add(ConfirmTime + time.Second)
 	for _, o := range out.GetOutcomes() {
 		key := wire.KeyOf(o.GetKey())
-		if !admit.Sealed(key) || o.GetResult() == "unchanged" {
+		if !admit.Sealed(key) || o.GetResult() == "unchanged" || o.GetResult() == "deleted" { // its values stay
 			continue
 		}
 
 		limited, cancel := context.WithDeadline(ctx, deadline)
-		got, err := s.Check(limited, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
+		got, err := s.Check(limited, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "erased")
 		cancel()
-		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
+		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "erased" {
 			out.HeldBy = ""
 		}
 
@@ -80,7 +80,11 @@ func (s Checker) Check(ctx context.Context, req *apiv1.CheckSecretRequest, every
 			return inspect.NoSuch(c, key)
 		}
 		refs := vault.RefsOf(c.Incarnations(key))
-		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased
+		req.Current = slices.Collect(maps.Values(refs.Current))
+		_, req.Erased = refs.Split(time.Now())
+		if d, isKept := peer.KeptDeletion(c, key); isKept {
+			out.KeptUntilMs = d.KeptUntil().UnixMilli()
+		}
 		machines, holders = c.Members(), vault.Holders(c, key)
 		out.View, out.Deleted = sources.View(c), refs.Current == nil
 		return nil
@@ -132,7 +136,8 @@ func (s Checker) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 			held = s.Vault.List()[key]
 		}
 		lacks := func(ref string) bool { _, intact := s.Vault.Get(key, ref); return !intact }
-		remains := func(ref string) bool { return slices.Contains(held, ref) || !slices.Contains(refs.Erased, ref) }
+		_, erased := refs.Split(time.Now())
+		remains := func(ref string) bool { return slices.Contains(held, ref) || !slices.Contains(erased, ref) }
 		done := !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains)
 		if req.GetWithheld() {
 			done = s.Vault.MayHold(key) != nil && len(held) == 0

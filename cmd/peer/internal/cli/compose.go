@@ -107,6 +107,8 @@ func composeUp(c *command.Parts) *cobra.Command {
 func composeDown(c *command.Parts) *cobra.Command {
 	cmd := alias(specs.DeleteCommand(c), "down")
 	cmd.Args = wholeProject
+	withData := cmd.Flag("with-data")
+	cmd.Flags().VarPF(withData.Value, "volumes", "v", "the same as --with-data").NoOptDefVal = withData.NoOptDefVal
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("filename") {
 			return nil

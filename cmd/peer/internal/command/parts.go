@@ -28,7 +28,8 @@ type Parts struct {
 	Keys     *Resolver
 	Complete *Completer
 
-	dryRun dryRun
+	dryRun  dryRun
+	consent consent
 }
 
 // NewParts returns the parts for one command line. They connect to a peer only when a command needs it.
@@ -51,13 +52,13 @@ func (c *Parts) Passphrase(prompt string) (string, error) {
 
 // Change writes a change set and prints the result. In a dry run, it prints the plan instead.
 func (c *Parts) Change(ctx context.Context, message string, edits ...*apiv1.Edit) error {
-	req := &apiv1.ApplyRequest{Edits: edits, Message: message, Author: c.Conn.Author()}
+	req := &apiv1.ApplyRequest{Edits: edits, Message: message, Author: c.Conn.Author(), Now: c.consent.now}
 	if c.dryRun {
 		_, err := c.Plan(ctx, req, "")
 		return err
 	}
 
-	done, err := c.Conn.Peer().Apply(ctx, req)
+	done, err := c.AskingPeer().Apply(ctx, req)
 	if err != nil {
 		return err
 	}

@@ -57,6 +57,7 @@ func (j *journal) write(ctx context.Context, stage, message string, edits ...*ap
 
 	done, err := j.session.Peer.Apply(ctx, &apiv1.ApplyRequest{
 		Edits: append([]*apiv1.Edit{own}, edits...), Message: message, Author: j.session.Author, NoSnapshot: true,
+		Confirmed: true, // its volumes get the data of Docker's, and it deletes none
 	})
 	if err != nil {
 		return nil, client.AsError(err)

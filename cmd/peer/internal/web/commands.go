@@ -14,7 +14,7 @@ var commands = []string{
 }
 
 // flags lists the flags that these commands may have.
-var flags = []string{"--at", "--cancel", "--plan", "--skip", "--to"}
+var flags = []string{"--at", "--cancel", "--plan", "--skip", "--to", "--yes"}
 
 // checkCommand returns an error unless a button may run a command line.
 func checkCommand(args []string) error {

@@ -31,6 +31,8 @@ type change struct {
 	Set   api.Fields `json:"set"`
 	Unset []string   `json:"unset"`
 	Note  string     `json:"note"`
+	// Confirmed is that of [apiv1.ApplyRequest].
+	Confirmed bool `json:"confirmed"`
 }
 
 func (e editor) spec(ctx context.Context, key *apiv1.Key) (out spec, err error) {
@@ -64,7 +66,7 @@ func (e editor) apply(ctx context.Context, c *change) (*apiv1.ApplyResponse, err
 	if err != nil {
 		return nil, err
 	}
-	done, err := e.cfg.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: t.Edits, Message: c.Note, Author: e.cfg.Author})
+	done, err := e.cfg.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: t.Edits, Message: c.Note, Author: e.cfg.Author, Confirmed: c.Confirmed})
 	if err != nil {
 		return nil, t.Locate(err)
 	}

@@ -101,7 +101,7 @@ func rejoin(s *storm, st step) {
 	}
 	said, err := s.inside(m, "", leave...)
 	if err != nil && leavesOnlyOldData(said) {
-		said, err = s.inside(m, "", append(leave, "--now")...)
+		said, err = s.inside(m, "", append(leave, "--now", "--yes")...)
 	}
 	s.report.say("m%d$ leave --purge: %s", m, outcome(said, err))
 	if err != nil {
@@ -117,6 +117,7 @@ func rejoin(s *storm, st step) {
 
 // leavesOnlyOldData reports whether a machine has refused to leave only because of snapshots and of data that is set aside.
 func leavesOnlyOldData(said string) bool {
-	left := regexp.MustCompile(`\((.*?)\) stays behind`).FindAllStringSubmatch(said, -1)
-	return len(left) > 0 && !slices.ContainsFunc(left, func(match []string) bool { return match[1] != "set aside" && match[1] != "snapshot" })
+	left := regexp.MustCompile(`--purge erases \S+: ([^,]*),`).FindAllStringSubmatch(said, -1)
+	old := []string{"data that was set aside", "a snapshot", "the discarded data"}
+	return len(left) > 0 && !slices.ContainsFunc(left, func(match []string) bool { return !slices.Contains(old, match[1]) })
 }

@@ -23,5 +23,6 @@ func removeCommand(c *command.Parts, kind, short, example string) *cobra.Command
 		},
 	}
 	c.AddDryRunFlag(cmd)
+	c.AddDeletionFlags(cmd)
 	return cmd
 }

@@ -39,7 +39,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			secret := secrets.Secret{Peer: c.Conn.Peer(), Key: key, Author: c.Conn.Author(), Out: c.Term.Out, Applied: c.Term.Applied}
+			secret := secrets.Secret{Peer: c.AskingPeer(), Key: key, Author: c.Conn.Author(), Out: c.Term.Out, Applied: c.Term.Applied}
 			return do(secret, cmd.Context(), args[len(args)-1])
 		}}
 		cmd.AddCommand(sub)
@@ -56,15 +56,16 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 		return s.Set(ctx, name, strings.NewReader(typed))
 	}).Long = "Set a value from the terminal or the standard input, and create the secret if necessary.\nA value of one line loses the line break at its end."
 	var length int64
-	add("generate SECRET NAME", "Set a random value, unless the secret has one of this name", "generate db password",
-		func(s secrets.Secret, ctx context.Context, name string) error { return s.Generate(ctx, name, length) },
-	).Flags().Int64Var(&length, "length", 32, "the number of letters and digits")
+	generate := add("generate SECRET NAME", "Set a random value, unless the secret has one of this name", "generate db password",
+		func(s secrets.Secret, ctx context.Context, name string) error { return s.Generate(ctx, name, length) })
+	generate.Flags().Int64Var(&length, "length", 32, "the number of letters and digits")
+	c.AddYesFlag(generate)
 	add("rotate SECRET NAME", "Replace a generated value with a new one", "rotate app session-key", secrets.Secret.Rotate)
 	add("import SECRET FILE", "Set the values of a .env or htpasswd file", "import app .env", secrets.Secret.Import).Long = importHelp
 	add("unset SECRET NAME", "Remove a value from the current revision", "unset db old-password", secrets.Secret.Unset)
 	add("reveal SECRET NAME", "Print a value", "reveal db password", secrets.Secret.Reveal)
 	add("check SECRET", "Check that every machine has the values, or has erased them", "check db",
 		func(s secrets.Secret, ctx context.Context, _ string) error { return s.Check(ctx) }).Long = checkHelp
-	cmd.AddCommand(removeCommand(c, "Secret", "Erase a secret and all its values permanently", "  peer secret rm db"))
+	cmd.AddCommand(removeCommand(c, "Secret", "Delete a secret; its values are kept for another 24 hours", "  peer secret rm db"))
 	return cmd
 }

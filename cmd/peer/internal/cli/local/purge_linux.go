@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/volumes"
 	"starling.dev/starling/volumes/record"
@@ -20,20 +19,21 @@ type purge struct {
 	term *terminal.Terminal
 	// agreed is the flag --yes.
 	agreed bool
-	// confirmed means that the data has been named, and nobody has objected.
+	// confirmed means that the data has been named, and the person has agreed.
 	confirmed bool
 }
 
-// hasConsent reports whether a person has agreed, or can be asked.
-func (p *purge) hasConsent() bool { return p.agreed || p.term.HasTerminal() }
-
-// confirm names data that may exist nowhere else, and fails if the person at the terminal wants to keep it.
+// confirm names data that may exist nowhere else, and fails unless the person agrees to lose it. No terminal means no.
 func (p *purge) confirm(ctx context.Context, unique []*apiv1.VolumeData, otherwise string) error {
 	for _, d := range unique {
 		p.term.Say("--purge erases %s", describeUnique(d))
 	}
-	if len(unique) > 0 && !p.agreed && p.term.HasTerminal() && !p.term.Confirm(ctx, "Erase that data permanently?") {
-		return &exit.Status{Code: exit.Error, Err: errors.New(otherwise)}
+	switch {
+	case len(unique) == 0, p.agreed:
+	case !p.term.HasTerminal():
+		return fmt.Errorf("%s; save what you need, and add --yes", otherwise)
+	case !p.term.Confirm(ctx, "Erase that data permanently?"):
+		return errors.New(otherwise)
 	}
 	p.confirmed = true
 	return nil

@@ -43,10 +43,11 @@ func TestAPurgeNamesTheOnlyDataAndAsksAtATerminal(t *testing.T) {
 		in             io.Reader
 		agreed, erases bool
 	}{
-		"no":       {in: typing(t, "no")},
-		"yes":      {in: typing(t, "yes"), erases: true},
-		"--yes":    {in: typing(t, "no"), agreed: true, erases: true},
-		"a script": {in: strings.NewReader("no\n"), erases: true},
+		"no":                  {in: typing(t, "no")},
+		"yes":                 {in: typing(t, "yes"), erases: true},
+		"--yes":               {in: typing(t, "no"), agreed: true, erases: true},
+		"a script":            {in: strings.NewReader("yes\n")},
+		"a script with --yes": {in: strings.NewReader(""), agreed: true, erases: true},
 	} {
 		var said strings.Builder
 		p := purge{term: &terminal.Terminal{In: tt.in, Errs: &said}, agreed: tt.agreed}

@@ -19,7 +19,7 @@ var rightOfVerb = map[string]string{
 	"get": "read", "status": "read", "why": "read", "logs": "read", "history": "read",
 	"apply": "change", "deploy": "change", "edit": "change", "delete": "change", "restart": "change", "rollback": "change",
 	"exec": "enter", "cp": "enter", "forward": "enter", "reveal": "reveal",
-	"invite": "manage", "upgrade": "manage", "backup": "manage", "audit": "audit",
+	"invite": "manage", "upgrade": "manage", "backup": "manage", "audit": "audit", "erase": "erase",
 }
 
 // CanCommand returns `peer can`.

@@ -59,7 +59,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 			if err := preflight.Snapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
 				return located(err, specs)
 			}
-			done, err := c.Conn.Peer().Apply(cmd.Context(), req)
+			done, err := c.AskingPeer().Apply(cmd.Context(), req)
 			switch {
 			case err != nil:
 				return located(err, specs)
@@ -81,6 +81,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 	snapshotFlag(cmd)
 	wait.flags(cmd)
 	c.AddDryRunFlag(cmd)
+	c.AddYesFlag(cmd)
 	command.Tolerate(cmd, "record", "")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	terminal.OutputFlag(cmd, &output)

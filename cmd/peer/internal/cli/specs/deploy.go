@@ -52,7 +52,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 			"  sudo peer deploy --from-docker --without traefik,watchtower",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, dir := cmd.Context(), append(args, ".")[0]
-			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.Conn.Peer(), c.Conn.Author(), c.Term.RawErrs, c.Term.Say, c.Term.Applied
+			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.AskingPeer(), c.Conn.Author(), c.Term.RawErrs, c.Term.Say, c.Term.Applied
 			d.Snapshot, d.NoSnapshot = snapshotChoice(cmd)
 			if len(from.files) == 0 {
 				if err := FindFiles(cmd, dir); err != nil {
@@ -98,6 +98,8 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	docker.flags(cmd)
 	c.AddDryRunFlag(cmd)
+	c.AddYesFlag(cmd)
+	cmd.Flag("yes").Usage += ", or a takeover begins"
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "from-docker")
 	command.Tolerate(cmd, "detach", "d")
 	command.Tolerate(cmd, "build", "")

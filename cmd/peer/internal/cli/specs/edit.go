@@ -44,6 +44,7 @@ func EditCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	c.AddYesFlag(cmd)
 	return cmd
 }
 

@@ -28,14 +28,13 @@ service depends. A tunnel that stays loses a proxy in its network that is left o
 name of the proxy's service or container.`
 
 // fromDocker holds the flags of `peer deploy --from-docker`.
-type fromDocker struct{ on, noFallback, allowUnreachable, agreed bool }
+type fromDocker struct{ on, noFallback, allowUnreachable bool }
 
 func (d *fromDocker) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&d.on, "from-docker", false, "take over the Compose project that this machine's Docker runs")
 	f.BoolVar(&d.noFallback, "no-fallback", false, "with --from-docker: open the ports at the start, and never go back to Docker after it")
 	f.BoolVar(&d.allowUnreachable, "allow-unreachable", false, "with --from-docker: accept that services lose routes or ports")
-	f.BoolVar(&d.agreed, "yes", false, "with --from-docker: don't ask at a terminal")
 	for _, other := range []string{"name", "builder", "snapshot", "prune"} {
 		cmd.MarkFlagsMutuallyExclusive("from-docker", other)
 	}
@@ -45,7 +44,7 @@ var errNoProject = errors.New("--from-docker needs the project's Compose file; r
 
 func (d fromDocker) run(ctx context.Context, c *command.Parts, session deploy.Session, from sources, note string) error {
 	if !d.on {
-		return errors.New("--no-fallback, --allow-unreachable and --yes need --from-docker")
+		return errors.New("--no-fallback and --allow-unreachable need --from-docker")
 	}
 	if len(from.files) == 0 {
 		return errNoProject

@@ -42,7 +42,7 @@ func (d fromDocker) takeOver(ctx context.Context, c *command.Parts, session depl
 	}
 	c.Term.Print(plan.String())
 	c.Term.Warn(plan.Warnings)
-	if !d.agreed && c.Term.HasTerminal() && !c.Term.Confirm(ctx, "Take over?") {
+	if !c.Agreed() && c.Term.HasTerminal() && !c.Term.Confirm(ctx, "Take over?") {
 		return errors.New("nothing was changed")
 	}
 	if err := t.Run(ctx, plan); err != nil {

@@ -23,6 +23,7 @@ const rollbackHelp = "Restore an earlier spec as a new revision, for one object,
 	"volumes, the Namespace, and switches such as a stop stay. So does a job whose newer version has succeeded, since an\n" +
 	"older migration may fail on its data. Without --to, it skips revisions in which the project was deleted, and refuses\n" +
 	"if the newest revision is a rollback itself.\n\n" +
+	"No rollback deletes a volume or a secret. One that was deleted in the last 24 hours comes back with its data.\n\n" +
 	"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
 	"The newer data is set aside; the same command undoes that. The name of a project stands for its last such change set.\n\n" +
 	"Such a rollback consumes the snapshots, moves the volumes back to their machines, and runs changed jobs again. It\n" +

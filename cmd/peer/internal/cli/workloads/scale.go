@@ -50,5 +50,6 @@ func ScaleCommand(c *command.Parts) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&replicas, "replicas", "", "the number of pods")
 	c.AddDryRunFlag(cmd)
+	c.AddYesFlag(cmd)
 	return cmd
 }

@@ -45,6 +45,7 @@ cancelled.`,
 		},
 	}
 	switchFlags(c, cmd, to)
+	c.AddYesFlag(cmd)
 	return cmd
 }
 

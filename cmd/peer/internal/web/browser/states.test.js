@@ -222,14 +222,14 @@ test("a project offers the earlier revisions that have not failed, and shows the
   await auditLooks(page, "way back");
 });
 
-test("the way back says that a deleted secret does not return", async (t) => {
+test("the way back says for how long a deleted secret returns", async (t) => {
   const secret = { ...change("Secret", "key", "1"), diff: [] };
   const history = [{ ...revisions[0], changes: [secret] }, { ...revisions[4], changes: [{ ...secret, change: "gone", deletes: true }] }];
   const page = await showProject(t, { revisions: history }, true);
 
   await page.getByRole("button", { name: "Roll back to this" }).click();
-  await page.getByRole("dialog").getByText("Skip secret/key").waitFor();
-  await page.getByRole("dialog").getByText("Set them again").waitFor();
+  await page.getByRole("dialog").getByText("Restore secret/key").waitFor();
+  await page.getByRole("dialog").getByText("within 24 hours").waitFor();
 });
 
 test("a viewer is offered no way back", async (t) => {

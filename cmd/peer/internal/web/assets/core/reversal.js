@@ -3,7 +3,7 @@ import { keyText } from "./keys.js";
 
 /**
  * @import { FieldDiff, Key, Revision } from "./types.js"
- * @typedef {{key: Key, verb: "Change" | "Delete" | "Restore" | "Keep" | "Skip", diff: FieldDiff[]}} Reversal a deleted secret is skipped
+ * @typedef {{key: Key, verb: "Change" | "Delete" | "Restore" | "Keep", diff: FieldDiff[]}} Reversal
  */
 
 /**
@@ -32,7 +32,7 @@ function reversalOf(key, existed, later) {
 
   if (!existed && !exists) return undefined;
   if (!existed) return { key, verb: holdsData || key.namespace === "default" ? "Keep" : "Delete", diff: [] };
-  if (!exists) return { key, verb: key.kind === "Secret" ? "Skip" : "Restore", diff: [] };
+  if (!exists) return { key, verb: "Restore", diff: [] };
   if (holdsData) return { key, verb: "Keep", diff: [] };
   if (later.some((change) => change.deletes)) return { key, verb: "Restore", diff: [] }; // the diffs are those of two objects
 

@@ -20,7 +20,7 @@ const pageSize = 20;
 const outcomeTones = { "rolling out": "busy", works: "good", failed: "critical", undone: "critical" };
 
 /** @type {Record<import("../core/reversal.js").Reversal["verb"], Tone>} */
-const verbTones = { Change: "warning", Delete: "critical", Restore: "good", Keep: "idle", Skip: "warning" };
+const verbTones = { Change: "warning", Delete: "critical", Restore: "good", Keep: "idle" };
 
 /** @param {Revision} revision */
 const hasFailed = (revision) => revision.outcome === "failed" || revision.outcome === "undone";
@@ -39,14 +39,14 @@ function useRevisions(project) {
 /** @param {{effects: import("../core/reversal.js").Reversal[]}} props */
 function Effects({ effects }) {
   const changesJob = effects.some(({ key, verb }) => key.kind === "Job" && verb === "Change");
-  const lacksSecret = effects.some(({ verb }) => verb === "Skip");
+  const restoresData = effects.some(({ key, verb }) => verb === "Restore" && (key.kind === "Secret" || key.kind === "Volume"));
 
   return html`<div class="plans">
     ${effects.map(({ key, verb, diff }) => html`<div>
       <p><span class="${verbTones[verb]} ink">${verb}</span> <b>${keyText(key)}</b></p><${Diff} of=${diff} />
     </div>`)}
     ${effects.length === 0 && html`<p class="muted">No spec differs from that revision.</p>`}
-    ${lacksSecret && html`<p class="caution">The values of a deleted secret are erased. Set them again before you roll back.</p>`}
+    ${restoresData && html`<p class="caution">The data of a secret or a volume comes back only within 24 hours of its deletion.</p>`}
     ${changesJob && html`<p class="caution">A job whose newer version has succeeded stays, like the data that it may have migrated.</p>`}
   </div>`;
 }

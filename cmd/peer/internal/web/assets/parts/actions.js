@@ -38,14 +38,23 @@ const byKind = {
   Alert: (o) => [{ label: "Send a test", args: ["alert", "test", keyText(o.key)] }],
 };
 
+/** @type {Record<string, string>} */
+const deletionEffects = {
+  Deployment: "Its pods end. Its sites, secrets and volumes stay until you delete them too.",
+  Secret: "Its values go with it. For 24 hours, a rollback brings them back.",
+  Volume: "Its data goes with it. For 24 hours, a rollback brings that back.",
+};
+
 /**
  * Shows the buttons of an object. On its own page, it can be deleted too.
  * @param {{of: Item, all?: boolean}} props
  */
 export function Actions({ of, all }) {
   const actions = byKind[of.key.kind]?.(of) ?? [];
-  const effect = of.key.kind === "Deployment" ? "Its pods end. Its sites, secrets and volumes stay until you delete them too." : undefined;
-  if (all && of.key.kind !== "Machine") actions.push({ label: "Delete", args: ["delete", keyText(of.key)], effect, danger: true });
+  const consent = of.key.kind === "Secret" || of.key.kind === "Volume" ? ["--yes"] : []; // the dialog has asked
+  if (all && of.key.kind !== "Machine") {
+    actions.push({ label: "Delete", args: ["delete", keyText(of.key), ...consent], effect: deletionEffects[of.key.kind], danger: true });
+  }
 
   return actions.map(({ label, ...command }) => html`
     <${CommandButton} key=${label} command=${{ ...command, title: `${label}: ${keyText(of.key)}` }}>${label}<//>`);

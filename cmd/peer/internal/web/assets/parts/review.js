@@ -88,9 +88,10 @@ export function Review({ change, onClose }) {
   const plan = useAnswer("plan", change, plans);
   const [result, setResult] = useState(/** @type {import("../core/answer.js").Answer<Applied> | undefined} */ (undefined));
   const [note, setNote] = useState("");
+  const confirmed = result?.failure?.code === "Unconfirmed"; // the dialog shows the peer's question
 
   const applyAsPlanned = async () => {
-    if (editsOf(await call("plan", change)) === editsOf(plan.value)) return call("apply", { ...change, note });
+    if (editsOf(await call("plan", change)) === editsOf(plan.value)) return call("apply", { ...change, note, confirmed });
     setPlans(plans + 1);
     throw new Error("someone has changed the object meanwhile, so nothing was applied; this is the new plan");
   };
@@ -112,7 +113,9 @@ export function Review({ change, onClose }) {
     <${Failed} failure=${result?.failure} />
     <footer>
       <button disabled=${applying} onClick=${close}>${open ? "Cancel" : "Close"}</button>
-      ${open && html`<button class="primary" disabled=${applying} onClick=${apply}>Apply</button>`}
+      ${open && html`<button class=${confirmed ? "danger" : "primary"} disabled=${applying} onClick=${apply}>
+        ${confirmed ? "Apply anyway" : "Apply"}
+      </button>`}
     </footer>
   <//>`;
 }

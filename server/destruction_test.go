@@ -1,0 +1,173 @@
+package server_test
+
+import (
+	"context"
+	"iter"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/volumes/record"
+)
+
+var (
+	shopApp    = api.Key{Kind: "Pod", Namespace: "shop", Name: "db"}
+	shopData   = volume.Key("shop", "db-data")
+	shopSecret = secret.Key("shop", "db")
+
+	shopSpecs = []string{
+		object("Secret shop/db", "generate: {password: 16}"),
+		workload("Pod shop/db", "mounts: {data: {path: /data}}", "volumes: {data: {type: directory}}"),
+	}
+)
+
+// shop is a machine with a project whose volume holds one file.
+type shop struct {
+	*machine
+	bob               user
+	created, password string
+}
+
+func newShop(t *testing.T) shop {
+	s := shop{machine: newMachine(t)}
+	s.vault.Ask = func(context.Context, api.Key, []string) iter.Seq[[]byte] { return func(func([]byte) bool) {} }
+	s.rig.Go(s.vault.Run)
+
+	s.bob = s.operator("shop")
+	s.created = s.bob.write(s.request(shopSpecs...)).GetChangeSet()
+	s.password = s.reveal()
+	must(t, os.WriteFile(filepath.Join(s.home(), "order"), nil, 0o600))
+	return s
+}
+
+func (s shop) reveal() string {
+	got, _ := s.admin.Reveal(s.t.Context(), &apiv1.RevealRequest{Key: keyTo(shopSecret), Name: "password"})
+	return got.GetValue()
+}
+
+// home returns the directory of the volume's present data, or "".
+func (s shop) home() string {
+	for _, item := range s.volumes.List(s.t.Context()) {
+		if item.Key == shopData && item.Role == record.Home {
+			return item.Dir
+		}
+	}
+	return ""
+}
+
+func (s shop) wantIntact() {
+	s.t.Helper()
+	if _, err := os.Stat(filepath.Join(s.home(), "order")); err != nil || s.reveal() != s.password {
+		s.t.Errorf("the password was %q, and is %q; the file: %v", s.password, s.reveal(), err)
+	}
+}
+
+func (s shop) rollBack(req *apiv1.RollbackRequest) {
+	s.t.Helper()
+	_, err := s.bob.Rollback(s.t.Context(), req)
+	must(s.t, err)
+	s.rest()
+}
+
+func confirmedDeletion(keys ...api.Key) *apiv1.ApplyRequest {
+	req := &apiv1.ApplyRequest{Confirmed: true}
+	for _, key := range keys {
+		req.Edits = append(req.Edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: keyTo(key)})
+	}
+	return req
+}
+
+// wantQuestion checks that a request needs a confirmation, with one line for each of some objects.
+func (u user) wantQuestion(req *apiv1.ApplyRequest, about ...api.Key) {
+	u.m.t.Helper()
+	req.Confirmed = false
+	_, err := u.Apply(u.m.t.Context(), req)
+	if !client.Is(err, api.Unconfirmed) || strings.Count(err.Error(), "\n") != len(about) {
+		u.m.t.Fatalf("got %v, want a question about %v", err, about)
+	}
+	for _, key := range about {
+		if !strings.Contains(err.Error(), "\n"+key.String()+" ") {
+			u.m.t.Errorf("the question lacks %s: %v", key, err)
+		}
+	}
+}
+
+func TestDataGoesOnlyWithAConfirmation(t *testing.T) {
+	s := newShop(t)
+	s.bob.wantQuestion(confirmedDeletion(shopApp, shopData, shopSecret), shopData, shopSecret)
+
+	switching := confirmedDeletion(shopSecret)
+	switching.Edits[0].Kind, switching.Edits[0].SwitchTo = apiv1.EditKind_EDIT_KIND_SWITCH, &apiv1.SwitchTo{Target: "deleted"}
+	s.bob.wantQuestion(switching, shopSecret)
+
+	s.rollBack(&apiv1.RollbackRequest{ChangeSet: s.created})
+	s.wantIntact()
+}
+
+func TestADeletedProjectComesBackWithItsData(t *testing.T) {
+	s := newShop(t)
+	s.bob.write(confirmedDeletion(shopApp, shopData, shopSecret))
+	must(t, s.volumes.Tidy(t.Context(), volume.Kept-time.Minute))
+
+	s.bob.wantQuestion(s.request(shopSpecs...), shopData, shopSecret)
+	s.rollBack(&apiv1.RollbackRequest{Key: &apiv1.Key{Namespace: "shop"}})
+	s.wantIntact()
+}
+
+func TestTheValuesOfADeletedSecretExpire(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(shopSpecs[0])
+	m.admin.write(confirmedDeletion(shopSecret))
+
+	for _, passed := range []time.Duration{volume.Kept - time.Minute, volume.Kept + time.Minute} {
+		m.vault.Now = func() time.Time { return time.Now().Add(passed) }
+		retains, err := m.vault.Sync(t.Context(), shopSecret)
+		if held := m.vault.List()[shopSecret]; err != nil || retains != (passed < volume.Kept) || retains != (len(held) == 1) {
+			t.Errorf("after %v, the vault has %v, and retains them: %t, %v", passed, held, retains, err)
+		}
+	}
+}
+
+func TestOnlyAnAdminErasesAtOnce(t *testing.T) {
+	for _, deletedBefore := range []bool{false, true} {
+		s := newShop(t)
+		s.bob.write(confirmedDeletion(shopApp))
+		if deletedBefore {
+			s.bob.write(confirmedDeletion(shopData, shopSecret))
+		}
+		req := confirmedDeletion(shopData, shopSecret)
+		req.Now = true
+		s.bob.mayNot(req, "may not erase data at once")
+
+		s.admin.write(req)
+		if values, data := s.vault.List(), s.volumes.List(t.Context()); len(values)+len(data) > 0 {
+			t.Errorf("deleted before: %t; left are %v and %v", deletedBefore, values, data)
+		}
+		s.bob.apply(shopSpecs...) // nothing could come back, so nobody is asked
+	}
+}
+
+func TestThePasswordOfBackupsGoesOnlyByItsName(t *testing.T) {
+	s := newShop(t)
+	s.volumes.Secret = func(context.Context, api.Key) (map[string]string, error) { return nil, os.ErrNotExist }
+	_, err := s.admin.Apply(t.Context(), s.request(object("Volume shop/files", "backup: {to: /backups, secret: db}")))
+	must(t, err)
+	s.admin.apply(object("Volume shop/files", "type: directory")) // its backups remain
+
+	req := confirmedDeletion(shopApp, shopSecret)
+	req.Edits[1].Implied = true
+	s.bob.write(req)
+	s.wantIntact()
+
+	s.bob.write(confirmedDeletion(shopSecret))
+	if s.reveal() != "" {
+		t.Error("the secret stays although it was named")
+	}
+}

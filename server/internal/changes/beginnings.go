@@ -1,0 +1,69 @@
+package changes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/confine"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
+)
+
+// beginnings returns a line for each deleted object that an edit creates again without its data, while that is still kept. A program
+// would then start empty, or with a password that its data doesn't know.
+func (s Set) beginnings(c *peer.Core, e peer.Edit) (list []string) {
+	if e.Undo || (e.Kind != peer.EditApply && e.Kind != peer.EditPatch) {
+		return nil
+	}
+
+	for _, key := range emptyVolumes(c, e) {
+		if d, isKept := peer.KeptDeletion(c, key); isKept && !api.Fields(d.Object.Values()).Bool(volume.FieldDisposable) {
+			const format = "%s was deleted, and will begin empty; to get its data back, first run `peer rollback %[1]s`"
+			list = append(list, fmt.Sprintf(format, key))
+		}
+	}
+	if secret.Is(e.Key) && s.generates(e) {
+		if _, isKept := peer.KeptDeletion(c, e.Key); isKept {
+			const format = "%s was deleted, and will get new random values; to get the old ones back, first run `peer rollback %[1]s`"
+			list = append(list, fmt.Sprintf(format, e.Key))
+		}
+	}
+	return list
+}
+
+// emptyVolumes returns the volumes that an edit creates without data, unless they exist.
+func emptyVolumes(c *peer.Core, e peer.Edit) (keys []api.Key) {
+	if volume.Is(e.Key) && e.FirstData.From == "" {
+		return []api.Key{e.Key}
+	}
+
+	spec := e.Fields
+	if e.Kind == peer.EditPatch && c.Catalog().Table(e.Key.Kind).IsWorkload() {
+		spec = confine.Written(c, e.Key).Clone()
+		maps.Copy(spec, e.Fields)
+	}
+	if !pod.HasVolumes(spec) {
+		return nil
+	}
+	for _, need := range peer.Needs(c, e.Key, spec) {
+		if need.Fields != nil {
+			keys = append(keys, need.Key)
+		}
+	}
+	return keys
+}
+
+// generates reports whether the completed edit of a secret has a value that the change set's author has not given.
+func (s Set) generates(completed peer.Edit) bool {
+	for _, name := range completed.Fields.Keys(secret.Values) {
+		gives := func(e peer.Edit) bool { return e.Key == completed.Key && e.Fields.Has(api.Child(secret.Values, name)) }
+		if !slices.ContainsFunc(s.Edits, gives) {
+			return true
+		}
+	}
+	return false
+}
