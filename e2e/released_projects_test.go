@@ -53,8 +53,8 @@ func (c *cluster) environmentOfWiki(t *testing.T) string {
 	return string(readFile(t, fmt.Sprintf("/proc/%d/environ", pid)))
 }
 
-// twoReplicas has a volume for each of two replicas.
-const twoReplicas = `{kind: Deployment, name: pair, spec: {replicas: 2, volumes: {data: {type: directory}},
+// replicatedPair has a volume for each of two replicas.
+const replicatedPair = `{kind: Deployment, name: pair, spec: {replicas: 2, volumes: {data: {type: directory}},
   containers: {app: {image: "localhost/sample:1", mounts: {data: {path: /data}}}}}}`
 
 // notedPlaces returns the directories that get a note, from scripts/freeze or applyProjectsWithData.
@@ -79,7 +79,7 @@ func (c *cluster) applyProjectsWithData(t *testing.T) {
 	c.must(t, 1, "image", "load", "-f", filepath.Join(frozen, compat.Latest, "declared.tar"))
 	c.must(t, 1, "apply", "-f", frozen+"/sample/cache/compose.yaml")
 	c.must(t, 1, "apply", "-f", frozen+"/sample/wiki/compose.yaml", "--env-file", variables)
-	c.apply(t, 1, "alice", twoReplicas)
+	c.apply(t, 1, "alice", replicatedPair)
 	for _, key := range []string{"deployment/cache/cache", "deployment/wiki/wiki", "deployment/pair"} {
 		c.awaitReady(t, 1, key)
 	}
@@ -96,7 +96,7 @@ func (c *cluster) deployProjectsWithDataAgain(t *testing.T) {
 	variables := writeFile(t, filepath.Join(t.TempDir(), "env"), []byte("TITLE=first\nDB_PASSWORD=frozen-wiki-password\n"))
 	c.must(t, 1, "apply", "--wait", "-f", frozen+"/sample/cache/compose.yaml")
 	c.must(t, 1, "apply", "--wait", "-f", frozen+"/sample/wiki/compose.yaml", "--env-file", variables)
-	c.apply(t, 1, "alice", twoReplicas)
+	c.apply(t, 1, "alice", replicatedPair)
 	for _, place := range c.notedPlaces(t) {
 		c.checkFiles(t, map[string]string{place + "/note": "kept"})
 	}

@@ -5,12 +5,12 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/deployment"
+	deploymentkind "starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
-// rejectEmptyReplicas applies [deployment.CheckReplicas] to edits that are complete, and so include those of the new volumes.
+// rejectEmptyReplicas applies [deploymentkind.CheckReplicas] to edits that are complete, and so include those of the new volumes.
 func rejectEmptyReplicas(w *writes, edits []Edit) *api.Error {
 	beginsEmpty := func(key api.Key) bool {
 		return slices.ContainsFunc(edits, func(e Edit) bool {
@@ -25,7 +25,7 @@ func rejectEmptyReplicas(w *writes, edits []Edit) *api.Error {
 		}
 
 		before, after := w.after(e)
-		if fault := deployment.CheckReplicas(lifecycle.Edited{Key: e.Key, Before: before, After: after}, beginsEmpty); fault != nil {
+		if fault := deploymentkind.CheckReplicas(lifecycle.Edited{Key: e.Key, Before: before, After: after}, beginsEmpty); fault != nil {
 			return fault
 		}
 	}

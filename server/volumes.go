@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes"
 	"starling.dev/starling/volumes/record"
@@ -119,6 +120,24 @@ func (s *Server) discardData(ctx context.Context, req *apiv1.DiscardDataRequest)
 		remove = s.cfg.Volumes.Erase
 	}
 	return &apiv1.DiscardDataResponse{}, wire.Error(remove(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
+}
+
+// DuplicateData copies data that no pod writes to, for another volume.
+func (s *Server) DuplicateData(ctx context.Context, req *apiv1.DuplicateDataRequest) (*apiv1.DuplicateDataResponse, error) {
+	key := wire.KeyOf(req.GetKey())
+	into := volume.Key(key.Namespace, req.GetInto())
+	if err := s.checkReach(ctx, req.GetKey(), wire.KeyTo(into)); err != nil {
+		return nil, err
+	}
+	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
+		return nil, err
+	} else if other != nil {
+		out, err := other.DuplicateData(ctx, req)
+		return out, wire.Error(err)
+	}
+
+	name, err := volumes.Duplicate(ctx, s.cfg.Volumes, key, req.GetName(), into)
+	return &apiv1.DuplicateDataResponse{Name: name}, wire.Error(err)
 }
 
 // isHome reports whether data is a volume's current one, or is being sent as such.

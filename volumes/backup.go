@@ -120,7 +120,7 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (saved
 		if err != nil {
 			return err
 		}
-		return repo.Forget(ctx, tags, b.Keep)
+		return known.prune(ctx, repo, tags, b.Keep)
 	})
 	return saved, err
 }

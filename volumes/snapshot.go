@@ -98,19 +98,34 @@ func TakeSnapshot(ctx context.Context, s *Store, key api.Key, tag string) (recor
 
 // keepInstant copies the home of v to a new snapshot of the volume owner. The caller holds receiving for both names.
 func (s *Store) keepInstant(ctx context.Context, v host.Volume, home *record.Data, owner host.Volume, tag string) (record.Data, error) {
-	source, n := s.name(v.Key), s.name(owner.Key)
-	kept, size, err := n.addBeside(source.disk(home), v.Size)
+	source := s.name(v.Key)
+	var at time.Time
+	clone := func(ctx context.Context, k disk) error {
+		return source.whileMounted(source.disk(home), func() (err error) {
+			at, err = s.copyInstant(ctx, v, home, k)
+			return err
+		})
+	}
+	mark := func(d *record.Data, bytes int64) { d.MarkSnapshot(owner, tag, at, bytes) }
+	return s.name(owner.Key).addCopy(ctx, source.disk(home), v.Size, clone, mark)
+}
+
+// addCopy adds data that can take the files of a source, and has clone fill it. mark gives the complete data its role, and gets its size.
+// Nothing stays after a failure. The caller holds receiving.
+func (n *volumeDir) addCopy(
+	ctx context.Context, source disk, volumeSize int64, clone func(context.Context, disk) error, mark func(*record.Data, int64),
+) (record.Data, error) {
+	kept, size, err := n.addBeside(source, volumeSize)
 	if err != nil {
 		return record.Data{}, err
 	}
 
 	k := n.disk(kept)
 	guarded, done := k.whileRoom(ctx)
-	var at time.Time
-	err = source.whileMounted(source.disk(home), func() (err error) {
-		at, err = s.copyInstant(guarded, v, home, k, size)
-		return err
-	})
+	err = k.limit(size, true)
+	if err == nil {
+		err = clone(guarded, k)
+	}
 	if err != nil {
 		err = cmp.Or(context.Cause(guarded), err)
 	}
@@ -130,7 +145,7 @@ func (s *Store) keepInstant(ctx context.Context, v host.Volume, home *record.Dat
 	}
 	err = n.update(0, func(r *record.Record) error {
 		kept = r.Named(kept.Name)
-		kept.MarkSnapshot(owner, tag, at, bytes)
+		mark(kept, bytes)
 		return nil
 	})
 	return *kept, err
@@ -171,11 +186,8 @@ func (n *volumeDir) addBeside(home disk, volumeSize int64) (d *record.Data, size
 	return d, size, err
 }
 
-// copyInstant copies a home into empty data of a size, and returns when those files were current.
-func (s *Store) copyInstant(ctx context.Context, v host.Volume, home *record.Data, k disk, size int64) (at time.Time, err error) {
-	if err := k.limit(size, true); err != nil {
-		return at, err
-	}
+// copyInstant copies a home into empty data, and returns when those files were current.
+func (s *Store) copyInstant(ctx context.Context, v host.Volume, home *record.Data, k disk) (at time.Time, err error) {
 	n, to := s.name(v.Key), &mirror.Target{Dir: k.data()}
 	clone := func(ctx context.Context, dir string, _ []mirror.File) error {
 		at = time.Now()

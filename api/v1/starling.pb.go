@@ -10448,6 +10448,118 @@ func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
 	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
+type DuplicateDataRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"` // as in VolumeData
+	Into          string                 `protobuf:"bytes,4,opt,name=into,proto3" json:"into,omitempty"` // the name of the other volume
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DuplicateDataRequest) Reset() {
+	*x = DuplicateDataRequest{}
+	mi := &file_starling_proto_msgTypes[134]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DuplicateDataRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DuplicateDataRequest) ProtoMessage() {}
+
+func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[134]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DuplicateDataRequest.ProtoReflect.Descriptor instead.
+func (*DuplicateDataRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{134}
+}
+
+func (x *DuplicateDataRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *DuplicateDataRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *DuplicateDataRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DuplicateDataRequest) GetInto() string {
+	if x != nil {
+		return x.Into
+	}
+	return ""
+}
+
+type DuplicateDataResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of the copy, which is on the same machine
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DuplicateDataResponse) Reset() {
+	*x = DuplicateDataResponse{}
+	mi := &file_starling_proto_msgTypes[135]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DuplicateDataResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DuplicateDataResponse) ProtoMessage() {}
+
+func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[135]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DuplicateDataResponse.ProtoReflect.Descriptor instead.
+func (*DuplicateDataResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{135}
+}
+
+func (x *DuplicateDataResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 type BackupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -10461,7 +10573,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10473,7 +10585,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10486,7 +10598,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10534,7 +10646,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10546,7 +10658,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10559,7 +10671,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -10587,7 +10699,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10599,7 +10711,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10612,7 +10724,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -10646,7 +10758,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10658,7 +10770,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10671,7 +10783,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *UserRole) GetRole() string {
@@ -10699,7 +10811,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10711,7 +10823,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10724,7 +10836,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -10765,7 +10877,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10777,7 +10889,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10790,7 +10902,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -10868,7 +10980,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10880,7 +10992,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10893,7 +11005,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -10940,7 +11052,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10952,7 +11064,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10965,7 +11077,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *UserInfo) GetName() string {
@@ -11032,7 +11144,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11044,7 +11156,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11057,7 +11169,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 type UsersResponse struct {
@@ -11071,7 +11183,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11083,7 +11195,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11096,7 +11208,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -11134,7 +11246,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11146,7 +11258,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11159,7 +11271,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11208,7 +11320,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11220,7 +11332,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11233,7 +11345,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11266,7 +11378,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11278,7 +11390,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11291,7 +11403,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11309,7 +11421,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11321,7 +11433,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11334,7 +11446,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
 type WakePodRequest struct {
@@ -11347,7 +11459,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11359,7 +11471,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11372,7 +11484,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{148}
+	return file_starling_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11397,7 +11509,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11409,7 +11521,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11422,7 +11534,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{149}
+	return file_starling_proto_rawDescGZIP(), []int{151}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -12372,7 +12484,14 @@ const file_starling_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1c\n" +
 	"\tconfirmed\x18\x10 \x01(\bR\tconfirmed\x12\x10\n" +
 	"\x03now\x18\x11 \x01(\bR\x03nowJ\x04\b\x04\x10\x10\"\x15\n" +
-	"\x13DiscardDataResponse\"\xa2\x01\n" +
+	"\x13DiscardDataResponse\"|\n" +
+	"\x14DuplicateDataRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
+	"\x04into\x18\x04 \x01(\tR\x04into\"+\n" +
+	"\x15DuplicateDataResponse\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xa2\x01\n" +
 	"\x0eBackupsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x16\n" +
@@ -12457,7 +12576,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\x96!\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\xee!\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -12519,7 +12638,8 @@ const file_starling_proto_rawDesc = "" +
 	"SendVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12:\n" +
 	"\fImportVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
 	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12P\n" +
-	"\vDiscardData\x12\x1f.starling.v1.DiscardDataRequest\x1a .starling.v1.DiscardDataResponse\x12M\n" +
+	"\vDiscardData\x12\x1f.starling.v1.DiscardDataRequest\x1a .starling.v1.DiscardDataResponse\x12V\n" +
+	"\rDuplicateData\x12!.starling.v1.DuplicateDataRequest\x1a\".starling.v1.DuplicateDataResponse\x12M\n" +
 	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12;\n" +
 	"\x04Fork\x12\x18.starling.v1.ForkRequest\x1a\x19.starling.v1.ForkResponse\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
@@ -12537,7 +12657,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 169)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -12675,45 +12795,47 @@ var file_starling_proto_goTypes = []any{
 	(*VolumeSnapshot)(nil),           // 133: starling.v1.VolumeSnapshot
 	(*DiscardDataRequest)(nil),       // 134: starling.v1.DiscardDataRequest
 	(*DiscardDataResponse)(nil),      // 135: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),           // 136: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 137: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 138: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 139: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 140: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 141: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 142: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 143: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 144: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 145: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 146: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 147: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 148: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 149: starling.v1.AwaitRequestsResponse
-	(*WakePodRequest)(nil),           // 150: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 151: starling.v1.WakePodResponse
-	nil,                              // 152: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 153: starling.v1.Edit.FieldsEntry
-	nil,                              // 154: starling.v1.Object.FieldsEntry
-	nil,                              // 155: starling.v1.Object.StatusEntry
-	nil,                              // 156: starling.v1.Traffic.MissingEntry
-	nil,                              // 157: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 158: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 159: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 160: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 161: starling.v1.Finding.FiguresEntry
-	nil,                              // 162: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 163: starling.v1.StepCall.FieldsEntry
-	nil,                              // 164: starling.v1.StepCall.PreviousEntry
-	nil,                              // 165: starling.v1.StepResult.OutputsEntry
-	nil,                              // 166: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 167: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 168: starling.v1.ForkResponse.SettingsEntry
+	(*DuplicateDataRequest)(nil),     // 136: starling.v1.DuplicateDataRequest
+	(*DuplicateDataResponse)(nil),    // 137: starling.v1.DuplicateDataResponse
+	(*BackupsRequest)(nil),           // 138: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 139: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 140: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 141: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 142: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 143: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 144: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 145: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 146: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 147: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 148: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 149: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 150: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 151: starling.v1.AwaitRequestsResponse
+	(*WakePodRequest)(nil),           // 152: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 153: starling.v1.WakePodResponse
+	nil,                              // 154: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 155: starling.v1.Edit.FieldsEntry
+	nil,                              // 156: starling.v1.Object.FieldsEntry
+	nil,                              // 157: starling.v1.Object.StatusEntry
+	nil,                              // 158: starling.v1.Traffic.MissingEntry
+	nil,                              // 159: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 160: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 161: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 162: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 163: starling.v1.Finding.FiguresEntry
+	nil,                              // 164: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 165: starling.v1.StepCall.FieldsEntry
+	nil,                              // 166: starling.v1.StepCall.PreviousEntry
+	nil,                              // 167: starling.v1.StepResult.OutputsEntry
+	nil,                              // 168: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 169: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 170: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	152, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	154, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	153, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	155, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -12744,8 +12866,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	154, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	155, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	156, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	157, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	29,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	28,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -12759,7 +12881,7 @@ var file_starling_proto_depIdxs = []int32{
 	60,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	56,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	36,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	156, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	158, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	31,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	38,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -12791,7 +12913,7 @@ var file_starling_proto_depIdxs = []int32{
 	100, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	60,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 80: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	157, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	159, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	64,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	67,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 84: starling.v1.ExecStart.key:type_name -> starling.v1.Key
@@ -12800,7 +12922,7 @@ var file_starling_proto_depIdxs = []int32{
 	65,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	2,   // 88: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
 	2,   // 89: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	158, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	160, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	71,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 92: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	3,   // 93: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -12815,12 +12937,12 @@ var file_starling_proto_depIdxs = []int32{
 	90,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	2,   // 103: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	94,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	159, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	161, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	3,   // 106: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	2,   // 107: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	2,   // 108: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	2,   // 109: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	160, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	162, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	95,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	98,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	89,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -12828,24 +12950,24 @@ var file_starling_proto_depIdxs = []int32{
 	94,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	2,   // 116: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	2,   // 117: starling.v1.Finding.object:type_name -> starling.v1.Key
-	161, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	163, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	102, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	2,   // 120: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
 	100, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	100, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	3,   // 123: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	162, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	164, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	3,   // 125: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	107, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	2,   // 127: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	163, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	164, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	165, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	165, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	166, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	167, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	110, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	166, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	168, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	3,   // 133: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	3,   // 134: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	167, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	169, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	2,   // 136: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	2,   // 137: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	3,   // 138: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
@@ -12857,149 +12979,152 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 144: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
 	2,   // 145: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
 	133, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	168, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	170, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
 	8,   // 148: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 149: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
 	2,   // 150: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
-	2,   // 151: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 152: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	138, // 153: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	139, // 154: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	139, // 155: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	143, // 156: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 157: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	139, // 158: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	143, // 159: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 160: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 161: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	119, // 162: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 163: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 164: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 165: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 166: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	25,  // 167: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	22,  // 168: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	24,  // 169: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	27,  // 170: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	33,  // 171: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	37,  // 172: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	47,  // 173: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	51,  // 174: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	53,  // 175: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	54,  // 176: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	61,  // 177: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	63,  // 178: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	63,  // 179: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	66,  // 180: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	69,  // 181: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	70,  // 182: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	73,  // 183: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	75,  // 184: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	77,  // 185: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	79,  // 186: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	140, // 187: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	141, // 188: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	144, // 189: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	146, // 190: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	81,  // 191: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	85,  // 192: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	82,  // 193: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	84,  // 194: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	88,  // 195: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	92,  // 196: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	96,  // 197: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	41,  // 198: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	44,  // 199: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	99,  // 200: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	101, // 201: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	148, // 202: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	150, // 203: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 204: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	114, // 205: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	112, // 206: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	106, // 207: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	109, // 208: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	81,  // 209: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	116, // 210: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	117, // 211: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	120, // 212: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	121, // 213: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	123, // 214: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	125, // 215: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	127, // 216: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	81,  // 217: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	81,  // 218: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	136, // 219: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	134, // 220: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	130, // 221: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	131, // 222: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	104, // 223: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 224: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 225: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 226: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 227: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	26,  // 228: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	23,  // 229: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 230: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	30,  // 231: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	34,  // 232: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	39,  // 233: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	49,  // 234: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	52,  // 235: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	32,  // 236: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	55,  // 237: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	62,  // 238: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	68,  // 239: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	68,  // 240: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	66,  // 241: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	69,  // 242: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	72,  // 243: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	74,  // 244: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	76,  // 245: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	78,  // 246: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	80,  // 247: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	142, // 248: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	142, // 249: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	145, // 250: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	147, // 251: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	87,  // 252: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	87,  // 253: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	83,  // 254: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	87,  // 255: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	91,  // 256: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	93,  // 257: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	97,  // 258: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	42,  // 259: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	45,  // 260: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	103, // 261: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	102, // 262: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	149, // 263: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	151, // 264: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 265: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	115, // 266: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	113, // 267: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	108, // 268: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	111, // 269: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	116, // 270: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	81,  // 271: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	118, // 272: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	81,  // 273: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	122, // 274: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	124, // 275: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	126, // 276: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	128, // 277: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	81,  // 278: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	81,  // 279: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	137, // 280: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	135, // 281: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	133, // 282: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	132, // 283: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	105, // 284: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	224, // [224:285] is the sub-list for method output_type
-	163, // [163:224] is the sub-list for method input_type
-	163, // [163:163] is the sub-list for extension type_name
-	163, // [163:163] is the sub-list for extension extendee
-	0,   // [0:163] is the sub-list for field type_name
+	2,   // 151: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
+	2,   // 152: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 153: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	140, // 154: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	141, // 155: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	141, // 156: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	145, // 157: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 158: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	141, // 159: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	145, // 160: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 161: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 162: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	119, // 163: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 164: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 165: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 166: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 167: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	25,  // 168: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	22,  // 169: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	24,  // 170: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	27,  // 171: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	33,  // 172: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	37,  // 173: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	47,  // 174: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	51,  // 175: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	53,  // 176: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	54,  // 177: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	61,  // 178: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	63,  // 179: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	63,  // 180: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	66,  // 181: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	69,  // 182: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	70,  // 183: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	73,  // 184: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	75,  // 185: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	77,  // 186: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	79,  // 187: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	142, // 188: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	143, // 189: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	146, // 190: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	148, // 191: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	81,  // 192: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	85,  // 193: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	82,  // 194: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	84,  // 195: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	88,  // 196: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	92,  // 197: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	96,  // 198: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	41,  // 199: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	44,  // 200: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	99,  // 201: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	101, // 202: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	150, // 203: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	152, // 204: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 205: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	114, // 206: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	112, // 207: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	106, // 208: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	109, // 209: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	81,  // 210: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	116, // 211: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	117, // 212: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	120, // 213: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	121, // 214: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	123, // 215: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	125, // 216: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	127, // 217: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	81,  // 218: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	81,  // 219: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	138, // 220: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	134, // 221: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	136, // 222: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	130, // 223: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	131, // 224: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	104, // 225: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 226: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 227: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 228: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 229: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	26,  // 230: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	23,  // 231: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 232: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	30,  // 233: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	34,  // 234: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	39,  // 235: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	49,  // 236: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	52,  // 237: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	32,  // 238: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	55,  // 239: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	62,  // 240: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	68,  // 241: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	68,  // 242: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	66,  // 243: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	69,  // 244: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	72,  // 245: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	74,  // 246: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	76,  // 247: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	78,  // 248: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	80,  // 249: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	144, // 250: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	144, // 251: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	147, // 252: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	149, // 253: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	87,  // 254: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	87,  // 255: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	83,  // 256: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	87,  // 257: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	91,  // 258: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	93,  // 259: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	97,  // 260: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	42,  // 261: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	45,  // 262: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	103, // 263: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	102, // 264: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	151, // 265: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	153, // 266: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 267: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	115, // 268: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	113, // 269: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	108, // 270: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	111, // 271: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	116, // 272: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	81,  // 273: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	118, // 274: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	81,  // 275: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	122, // 276: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	124, // 277: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	126, // 278: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	128, // 279: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	81,  // 280: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	81,  // 281: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	139, // 282: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	135, // 283: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	137, // 284: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	133, // 285: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	132, // 286: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	105, // 287: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	226, // [226:288] is the sub-list for method output_type
+	164, // [164:226] is the sub-list for method input_type
+	164, // [164:164] is the sub-list for extension type_name
+	164, // [164:164] is the sub-list for extension extendee
+	0,   // [0:164] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -13014,7 +13139,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   167,
+			NumMessages:   169,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

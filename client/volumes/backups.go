@@ -3,7 +3,6 @@ package volumes
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -139,31 +138,29 @@ func (v Volume) Restore(ctx context.Context, at, as string) error {
 	if err = cmp.Or(err, failed); err == nil && at == "" {
 		err = ambiguous(s, list)
 	}
-	into := v
-	if err == nil && as != "" {
-		into, err = v.sibling(ctx, s, as)
-	}
 	if err != nil {
 		return err
 	}
-	r, err := v.fetch(ctx, b, into, as != "")
-	if err != nil && as != "" { // an empty volume must not pass for the backup
-		return errors.Join(err, v.write(context.WithoutCancel(ctx), "its restore failed", &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: into.Key}))
+
+	message := "restore backup " + b.GetId()
+	if as != "" {
+		return v.createSibling(ctx, as, message, func(into Volume) (volume.Request, error) { return v.fetch(ctx, b, into) })
 	}
-	if err == nil {
-		err = into.replace(ctx, "restore backup "+b.GetId(), r)
+	request, err := v.fetch(ctx, b, v)
+	if err != nil {
+		return err
 	}
-	if err == nil && as == "" {
-		v.Say("Its pods restart with the restored data. The earlier data was set aside; see `peer volume ls`.")
+	if err := v.replace(ctx, message, request); err != nil {
+		return err
 	}
-	return err
+	v.Say("Its pods restart with the restored data. The earlier data was set aside; see `peer volume ls`.")
+	return nil
 }
 
 // fetch sets the data of a backup aside for a volume, and returns the request to continue from it.
-func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume, created bool) (volume.Request, error) {
-	_, err := into.await(ctx, volume.StepHold, func(s state) bool { return !created || s.Held() })
-	s, machine, failed := into.worker(ctx)
-	if err = cmp.Or(err, failed); err != nil {
+func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume) (volume.Request, error) {
+	s, machine, err := into.worker(ctx)
+	if err != nil {
 		return volume.Request{}, err
 	}
 	v.Say("fetching backup %s of %s on %s", b.GetId(), timeOf(b).Format(time.RFC3339), machine)
@@ -174,14 +171,4 @@ func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume, c
 		err = fmt.Errorf("%s does not find the backup %s", machine, b.GetId())
 	}
 	return volume.Request{Machine: machine, From: got.GetData()}, err
-}
-
-// sibling creates an empty volume of the same size.
-func (v Volume) sibling(ctx context.Context, s state, name string) (Volume, error) {
-	v.Key = client.KeyTo(volume.Key(s.Key.Namespace, name))
-	edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: v.Key, MustNotExist: true}
-	if size, ok := s.Fields["spec.size"]; ok {
-		edit.Fields = api.Fields{"spec.size": size}
-	}
-	return v, v.write(ctx, "for a backup of "+s.Key.String(), edit)
 }

@@ -65,6 +65,9 @@ type Data struct {
 	Blank bool `json:",omitempty"`
 	// Written is when a file of data that was set aside has last changed. It is zero until the files have been looked at.
 	Written time.Time `json:",omitzero"`
+	// Discarded means that the data is in its last day. Evicted means that no person has asked for that.
+	Discarded bool `json:",omitempty"`
+	Evicted   bool `json:",omitempty"`
 }
 
 // Add adds empty data.
@@ -147,6 +150,7 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 		d.Round, d.Time, d.Tag, d.Bytes = 0, time.Time{}, "", 0
 	}
 	d.Volume, d.Role, d.Claim, d.Closed, d.Written = v.ID, Home, c, false, time.Time{}
+	d.Discarded, d.Evicted = false, false
 	return r.Learn(v.ID, c), nil
 }
 

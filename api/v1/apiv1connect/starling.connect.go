@@ -154,6 +154,8 @@ const (
 	StarlingBackupsProcedure = "/starling.v1.Starling/Backups"
 	// StarlingDiscardDataProcedure is the fully-qualified name of the Starling's DiscardData RPC.
 	StarlingDiscardDataProcedure = "/starling.v1.Starling/DiscardData"
+	// StarlingDuplicateDataProcedure is the fully-qualified name of the Starling's DuplicateData RPC.
+	StarlingDuplicateDataProcedure = "/starling.v1.Starling/DuplicateData"
 	// StarlingTakeSnapshotProcedure is the fully-qualified name of the Starling's TakeSnapshot RPC.
 	StarlingTakeSnapshotProcedure = "/starling.v1.Starling/TakeSnapshot"
 	// StarlingForkProcedure is the fully-qualified name of the Starling's Fork RPC.
@@ -277,6 +279,8 @@ type StarlingClient interface {
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
 	DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error)
+	// DuplicateData copies data that no pod writes to, and sets the copy aside for another volume of the namespace.
+	DuplicateData(context.Context, *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
@@ -644,6 +648,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("DiscardData")),
 			connect.WithClientOptions(opts...),
 		),
+		duplicateData: connect.NewClient[v1.DuplicateDataRequest, v1.DuplicateDataResponse](
+			httpClient,
+			baseURL+StarlingDuplicateDataProcedure,
+			connect.WithSchema(starlingMethods.ByName("DuplicateData")),
+			connect.WithClientOptions(opts...),
+		),
 		takeSnapshot: connect.NewClient[v1.TakeSnapshotRequest, v1.VolumeSnapshot](
 			httpClient,
 			baseURL+StarlingTakeSnapshotProcedure,
@@ -725,6 +735,7 @@ type starlingClient struct {
 	importVolume     *connect.Client[v1.Chunk, v1.Chunk]
 	backups          *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
 	discardData      *connect.Client[v1.DiscardDataRequest, v1.DiscardDataResponse]
+	duplicateData    *connect.Client[v1.DuplicateDataRequest, v1.DuplicateDataResponse]
 	takeSnapshot     *connect.Client[v1.TakeSnapshotRequest, v1.VolumeSnapshot]
 	fork             *connect.Client[v1.ForkRequest, v1.ForkResponse]
 	debug            *connect.Client[v1.DebugRequest, v1.DebugResponse]
@@ -1188,6 +1199,15 @@ func (c *starlingClient) DiscardData(ctx context.Context, req *v1.DiscardDataReq
 	return nil, err
 }
 
+// DuplicateData calls starling.v1.Starling.DuplicateData.
+func (c *starlingClient) DuplicateData(ctx context.Context, req *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error) {
+	response, err := c.duplicateData.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // TakeSnapshot calls starling.v1.Starling.TakeSnapshot.
 func (c *starlingClient) TakeSnapshot(ctx context.Context, req *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {
 	response, err := c.takeSnapshot.CallUnary(ctx, connect.NewRequest(req))
@@ -1330,6 +1350,8 @@ type StarlingHandler interface {
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
 	DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error)
+	// DuplicateData copies data that no pod writes to, and sets the copy aside for another volume of the namespace.
+	DuplicateData(context.Context, *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
@@ -1693,6 +1715,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("DiscardData")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingDuplicateDataHandler := connect.NewUnaryHandlerSimple(
+		StarlingDuplicateDataProcedure,
+		svc.DuplicateData,
+		connect.WithSchema(starlingMethods.ByName("DuplicateData")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingTakeSnapshotHandler := connect.NewUnaryHandlerSimple(
 		StarlingTakeSnapshotProcedure,
 		svc.TakeSnapshot,
@@ -1829,6 +1857,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingBackupsHandler.ServeHTTP(w, r)
 		case StarlingDiscardDataProcedure:
 			starlingDiscardDataHandler.ServeHTTP(w, r)
+		case StarlingDuplicateDataProcedure:
+			starlingDuplicateDataHandler.ServeHTTP(w, r)
 		case StarlingTakeSnapshotProcedure:
 			starlingTakeSnapshotHandler.ServeHTTP(w, r)
 		case StarlingForkProcedure:
@@ -2074,6 +2104,10 @@ func (UnimplementedStarlingHandler) Backups(context.Context, *v1.BackupsRequest)
 
 func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DiscardData is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) DuplicateData(context.Context, *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DuplicateData is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {

@@ -135,6 +135,8 @@ var table = map[string]rule{
 	"TakeSnapshot": {callers: Manager, action: "taking a snapshot on a machine"},
 	"Backups":      trusted("reading backups on another machine", Change, named),
 	"DiscardData":  trusted("discarding data on another machine", Change, named),
+
+	"DuplicateData": trusted("copying data on another machine", Change, named),
 }
 
 // ofManagers holds the calls that people can't make on a member. Each value completes "only managers can".

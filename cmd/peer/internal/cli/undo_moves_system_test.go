@@ -36,6 +36,7 @@ var operatorMoves = map[string][]string{
 	"Update":           {"update-call"},
 	"Fork":             {"fork-call shop copy", "fork-call copy shop", "lift-call copy", "delete project/copy --with-data"},
 	"Backups":          {"volume restore volume/shop/uploads", "volume restore volume/shop/uploads --as old"},
+	"DuplicateData":    {"volume recover DATA --as look"},
 	"DiscardData":      {"volume discard DATA --yes", "volume discard DATA --yes --now"},
 }
 

@@ -17,7 +17,8 @@ var authorCommands = []string{
 	"job cancel", "job run", "machine balance", "machine demote", "machine drain", "machine label", "machine remove", "machine resume",
 	"maintenance", "plan", "restart", "rm", "roll", "rollback", "run", "scale", "secret generate", "secret import", "secret rm",
 	"secret rotate", "secret set", "secret unset", "start", "stop", "switch", "uncordon", "undelete", "update", "upgrade", "upgrade finish",
-	"upgrade pause", "volume backup", "volume cancel", "volume move", "volume recover", "volume restore", "volume rm", "whoami",
+	"upgrade pause", "volume accept", "volume backup", "volume cancel", "volume move", "volume recover", "volume restore", "volume revoke",
+	"volume rm", "whoami",
 	"compose down", "compose restart", "compose run", "compose start", "compose stop", "compose up",
 	"rollout pause", "rollout restart", "rollout undo", "service scale",
 }

@@ -41,16 +41,13 @@ const acceptHelp = acceptShort + `.
 
 It deletes nothing, and works without the old machine. The data that has those writes stays there until you discard it.`
 
-const discardHelp = `Delete a snapshot, or data that was set aside.
-
-A machine that has set aside five copies from a member takes no new one until you discard some.`
-
 // VolumeCommand returns `peer volume`.
 func VolumeCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "volume", Short: "Move, back up and restore the data of pods", Long: volumeHelp,
 	})
-	var output, at, as string
+	var output, at string
+	var as newName
 	var plan, deleted bool
 	list := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"},
@@ -107,13 +104,14 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	add("backups VOLUME", "List the backups", "backups db-0-data", only(volumes.Volume.ListBackups))
 	add("verify VOLUME", "Read and check all backups", "verify db-0-data", only(volumes.Volume.Verify))
 	restore := add("restore VOLUME", "Continue from a backup, and set the current data aside", "restore db-0-data --at 2026-03-01 --as old-db",
-		func(v volumes.Volume, ctx context.Context, _ string) error { return v.Restore(ctx, at, as) })
+		func(v volumes.Volume, ctx context.Context, _ string) error { return v.Restore(ctx, at, string(as)) })
 	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
-	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
-	add("recover VOLUME DATA", recoverShort, "recover db-0-data m2/1", volumes.Volume.Recover).Long = recoverHelp
+	restore.Flags().Var(&as, "as", "restore into a new volume of this `NAME` instead")
+	recovery := add("recover VOLUME DATA", recoverShort, "recover db-0-data m2/1", as.recover)
+	recovery.Long = recoverHelp
+	recovery.Flags().Var(&as, "as", "copy the data into a new volume of this `NAME` instead")
 	add("accept VOLUME", acceptShort, "accept db-0-data", only(volumes.Volume.Accept)).Long = acceptHelp
 	withRevoke(c, add)
-	add("discard VOLUME DATA", "Delete a snapshot, or data that was set aside", "discard db-0-data m1/1",
-		volumes.Volume.Discard).Long = discardHelp
+	cmd.AddCommand(discardCommand(c))
 	return cmd
 }

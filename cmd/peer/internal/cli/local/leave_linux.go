@@ -24,7 +24,7 @@ and stops the service if the peer was installed as one. With --now, volumes and 
 A member can't move anything, so run "peer machine drain NAME" on a manager first.
 With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
 log, containers, networks and volumes. It first names each volume of which this machine may have the only or the newest
-data, and on a terminal it asks. Without a terminal it goes on, unless a drain has left such data: then add --yes.
+data, and asks. Without a terminal, it needs --yes for that.
 
 It gives up after one to two minutes without progress. The program stays, and so do the firewall rules that you added.`
 
@@ -154,16 +154,13 @@ func vacate(c *cobra.Command, peer *client.Client, machines *apiv1.MachinesRespo
 	if err != nil {
 		return err
 	}
-	if p != nil && (p.hasConsent() || len(left) == 0) {
+	if p != nil {
 		return p.confirm(c.Context(), left, "this machine is drained but has not left, and nothing was erased")
 	}
 
 	for _, d := range left {
 		fmt.Fprintf(c.ErrOrStderr(), "%s/%s of %s (%s) stays behind in %s\n",
 			d.GetMachine(), d.GetName(), client.KeyOf(d.GetKey()), d.GetRole(), d.GetDir())
-	}
-	if p != nil {
-		return errors.New("this machine is drained but has not left, because --purge would erase that data; save what you need, and add --yes")
 	}
 	return nil
 }
