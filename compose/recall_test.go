@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )
@@ -243,6 +245,40 @@ func TestAVariableOfAnUnknownSourceStaysWithoutAnEnvFile(t *testing.T) {
 	}
 	if want := []string{"warn", "warn", "info"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// takenDown is a cluster in which only the history has the objects without data.
+type takenDown struct{ cluster }
+
+func (c takenDown) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+	got := &apiv1.GetResponse{}
+	for key, f := range c.cluster {
+		isNamed := key.Kind == r.GetKind() && (r.GetName() == "" || key.Name == r.GetName())
+		if isNamed && (holdsData(key) || r.GetAt() != "") {
+			got.Objects = append(got.Objects, &apiv1.Object{Fields: f})
+		}
+	}
+	return got, nil
+}
+
+func TestVariablesLastAsLongAsTheDataOfADeletedProject(t *testing.T) {
+	const user = `a: {image: a, environment: {V: "${DB_USER:-dev}"}`
+	for more, want := range map[string]string{
+		`, volumes: ["./data:/data"]`: "shop",
+		``:                            "dev",
+		`}, b: {image: b, environment: {DB_PASSWORD: "${DB_PASSWORD}"}`: "shop",
+	} {
+		c := cluster{}
+		c.mustDeploy(t, "services: {"+user+more+"}}", withEnv("DB_USER=shop"))
+
+		p, err := read(t, user+more+"}", Options{Cluster: takenDown{c}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Objects[deploymentKey("a")].String(app + "env.V"); got != want {
+			t.Errorf("%s: got %q, want %q", more, got, want)
+		}
 	}
 }
 

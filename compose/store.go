@@ -26,7 +26,7 @@ type Store interface {
 // Any other is among the settings, which are one value of that secret.
 type store struct {
 	memory
-	// isDeployed means that the project has an inventory.
+	// isDeployed means that the project has an inventory, or has left data behind.
 	isDeployed bool
 	// secret is the spec of the project's secret, and names lists its values.
 	secret api.Fields
@@ -53,17 +53,51 @@ func readStore(ctx context.Context, c Store, project string) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := get(ctx, c, config.Key(key.Namespace, inventory))
+	list, err := lastInventory(ctx, c, key.Namespace, values != nil)
 	if err != nil {
 		return nil, err
 	}
 
-	s := &store{memory: memoryOf(list.GetFields()), isDeployed: list != nil, secret: values.GetFields(), revealed: map[string]string{}}
+	s := &store{memory: memoryOf(list), isDeployed: list != nil, secret: values.GetFields(), revealed: map[string]string{}}
 	s.names = s.secret.Keys(secret.Values)
 	s.fetch = func(name string) (*apiv1.RevealResponse, error) {
 		return c.Reveal(ctx, &apiv1.RevealRequest{Key: client.KeyTo(key), Name: name})
 	}
 	return s, nil
+}
+
+// lastInventory returns the fields of a project's inventory, or nil. That of a deleted project counts while its secret or a volume
+// remains, since the data was made with those variables.
+func lastInventory(ctx context.Context, c Cluster, namespace string, hasSecret bool) (api.Fields, error) {
+	key := config.Key(namespace, inventory)
+	list, err := get(ctx, c, key)
+	if list != nil || err != nil {
+		return list.GetFields(), err
+	}
+
+	if !hasSecret {
+		volumes, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Volume", Namespace: namespace})
+		remains := func(o *apiv1.Object) bool { return !o.GetDeleting() }
+		if err != nil || !slices.ContainsFunc(volumes.GetObjects(), remains) {
+			return nil, err
+		}
+	}
+	return lastSpec(ctx, c, key)
+}
+
+// endOfTime is later than each revision, whatever the clocks of this computer and the cluster say.
+const endOfTime = "2200-01-01T00:00:00Z"
+
+// lastSpec returns the newest spec of an object, also of a deleted one. It is nil if there never was one.
+func lastSpec(ctx context.Context, c Cluster, key api.Key) (api.Fields, error) {
+	got, err := c.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, At: endOfTime})
+	if list := got.GetObjects(); len(list) > 0 {
+		return list[0].GetFields(), nil
+	}
+	if client.Is(err, api.NotFound) {
+		return nil, nil
+	}
+	return nil, err
 }
 
 // reveal returns a value of the secret. It finds none for a person who lacks the right, and so can't apply the project either.

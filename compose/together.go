@@ -175,7 +175,12 @@ func (p *Project) findHosts(ctx context.Context, c Cluster, group []*sharer, mac
 		if err != nil {
 			return err
 		}
-		hosts := append(pod.TiedMachines(deployed.GetStatus()), api.Fields(deployed.GetFields()).String(fieldHostname))
+		last, err := lastSpec(ctx, c, s.key) // the files outlast a deletion
+		if err != nil {
+			return err
+		}
+
+		hosts := append(pod.TiedMachines(deployed.GetStatus()), last.String(fieldHostname))
 		for _, o := range pods.GetObjects() {
 			if api.Fields(o.GetFields()).String("spec.parent.object") == s.key.String() {
 				hosts = append(hosts, api.Fields(o.GetStatus()).String("status.machine"))
@@ -221,7 +226,7 @@ func (p *Project) chooseMachine(group []*sharer, machines []*apiv1.MachineInfo, 
 			ready = append(ready, m.GetName())
 		}
 	}
-	slices.SortFunc(ready, func(a, b string) int { // a project that is deleted and applied again finds its files
+	slices.SortFunc(ready, func(a, b string) int { // projects spread over the machines
 		return cmp.Compare(config.Version(p.Namespace+"/"+a), config.Version(p.Namespace+"/"+b))
 	})
 

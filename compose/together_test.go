@@ -91,6 +91,17 @@ func TestAStoppedOrLeftOutWriterKeepsItsMachine(t *testing.T) {
 	}
 }
 
+func TestADeletedProjectReturnsToTheMachineOfItsPath(t *testing.T) {
+	const services = `a: {image: a, volumes: ["/srv:/a"]}, b: {image: b, volumes: ["/srv:/b:ro"]}`
+	c := cluster{}
+	first, _ := c.plan(t, services, Options{Cluster: running{c, map[string]string{"a": "m3"}}})
+
+	p, _ := c.plan(t, services, Options{Cluster: takenDown{first.Objects}})
+	if got := p.Objects[deploymentKey("a")].String(fieldHostname); got != "m3" {
+		t.Errorf("the writer runs on %q, want m3", got)
+	}
+}
+
 // mounted returns the volume and the subpath of a service's mount at /m.
 func mounted(p *Project, service string) string {
 	f := p.Objects[deploymentKey(service)]
