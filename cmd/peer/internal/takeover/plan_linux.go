@@ -9,12 +9,15 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"google.golang.org/protobuf/proto"
+
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/cmd/peer/internal/docker"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/service"
 )
 
@@ -63,7 +66,7 @@ func (t *Takeover) Plan(ctx context.Context, project *compose.Project, edits []*
 		return nil, err
 	}
 
-	answer, err := t.Peer.Plan(ctx, &apiv1.ApplyRequest{Edits: edits, Author: t.Author, NoSnapshot: true})
+	answer, err := t.Peer.Plan(ctx, &apiv1.ApplyRequest{Edits: withExistingReplicas(edits), Author: t.Author, NoSnapshot: true})
 	for _, o := range answer.GetObjects() {
 		p.created[client.KeyOf(o.GetKey())] = o.GetResult() == "created"
 	}
@@ -75,6 +78,20 @@ func (t *Takeover) Plan(ctx context.Context, project *compose.Project, edits []*
 	}
 	p.Warnings = slices.Compact(slices.Sorted(slices.Values(p.Warnings)))
 	return p, err
+}
+
+// withExistingReplicas returns edits for a plan that accepts replicas with volumes of their own. Docker runs those replicas already,
+// and their volumes exist by the time of the apply.
+func withExistingReplicas(edits []*apiv1.Edit) []*apiv1.Edit {
+	edits = slices.Clone(edits)
+	for i, e := range edits {
+		f := api.Fields(e.GetFields())
+		if f.Int("spec.replicas") > 1 && len(f.Keys("spec.volumes")) > 0 {
+			edits[i] = proto.CloneOf(e)
+			edits[i].Fields[deployment.FieldReplicates] = api.Bool(true)
+		}
+	}
+	return edits
 }
 
 // match compares the project's containers with its files. known has their volumes.

@@ -14,6 +14,8 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/docker"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/lifecycle"
 )
 
 // running returns a replica of a service.
@@ -90,6 +92,20 @@ func TestEachReplicaKeepsItsAnonymousVolume(t *testing.T) {
 	}
 	if got != "/docker/v volume/p/a-0-d\n/docker/w volume/p/a-1-d\n" || len(p.problems) > 0 {
 		t.Errorf("the copies are\n%s%v", got, p.problems)
+	}
+}
+
+func TestDockersReplicasCountAsExisting(t *testing.T) {
+	p := planOf(t, "scale: 2, volumes: [/d]", running("a", 1, named("w", "/d")), running("a", 2, named("v", "/d")))
+	key := api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
+	edits := []*apiv1.Edit{{Fields: p.fields(key)}}
+
+	planned := lifecycle.Edited{Key: key, After: withExistingReplicas(edits)[0].GetFields()}
+	if fault := deployment.CheckReplicas(planned, func(api.Key) bool { return true }); fault != nil {
+		t.Errorf("the plan is refused: %v", fault)
+	}
+	if p.fields(key).Has(deployment.FieldReplicates) {
+		t.Error("the spec that is applied says more than the files")
 	}
 }
 
