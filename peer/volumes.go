@@ -110,7 +110,7 @@ func (w *writes) declare(edits []Edit, list []declaration) ([]Edit, *api.Error) 
 			continue
 		}
 		declares := slices.ContainsFunc(w.c.Cluster(nil).Users(e.Key), func(o *lifecycle.Object) bool { return !o.Deleted && o.Key.String() == owner })
-		if now, then := w.after(e); declares && !maps.Equal(now.Sub("spec"), then.Sub("spec")) {
+		if now, then := w.after(e); declares && !now.Bool(volume.FieldImplicit) && !maps.Equal(now.Sub("spec"), then.Sub("spec")) {
 			return nil, api.Errorf(api.WrongOwner, "%s belongs to %s, which owns its spec; edit that object instead, with `peer edit %[2]s`", e.Key, owner)
 		}
 	}
