@@ -123,6 +123,24 @@ func TestARestartAndAStartKeepTheDigest(t *testing.T) {
 	}
 }
 
+// A program that never became ready may have migrated its data.
+func TestAStartKeepsTheDigestOfAPodThatWasNeverReady(t *testing.T) {
+	w := newTagged(t, "Deployment")
+	write := func(edit peer.Edit) {
+		w.people.write(w.machines[0], "edit", edit)
+		w.runFor(time.Minute)
+	}
+	first := w.spec("", "")
+	w.hooks.brokenImage = movingTag
+	write(first)
+	write(patchOf(first.Key, "lifecycle.target", api.Str(api.TargetStopped)))
+
+	w.pushes++
+	w.hooks.brokenImage = ""
+	write(patchOf(first.Key, "lifecycle.target", api.Str(api.TargetReady)))
+	w.want("after a stop and a start", "0")
+}
+
 func TestAllPodsOfARevisionRunOneDigest(t *testing.T) {
 	w := newTagged(t, "Deployment")
 	w.edit(w.spec("replicas: 2,", ""))

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/kinds/internal/fields"
 )
 
-// A revision keeps the digests of its first ready pod. All later pods get them, and so does a rollback to it.
+// A revision keeps the digests of its first pod. All later pods get them, and so does a rollback to it.
 
 // images are the digests that belong to a deployment's revisions.
 type images struct {
@@ -40,7 +40,25 @@ func recordImages(s state, t *templates) images {
 	for _, revision := range slices.Sorted(maps.Keys(readyPods)) {
 		im.recordRevision(s, t, revision, readyPods[revision], allReady && len(readyPods) == 1)
 	}
+	im.recordUnready(s, t)
 	return im
+}
+
+// recordUnready gives a revision without digests those of a pod that is not ready, since its program may have changed data all the same.
+func (im images) recordUnready(s state, t *templates) {
+	for _, p := range s.Slots {
+		if p.ready() || p.leaving() || !t.has(p.Template) {
+			continue
+		}
+
+		details, revision := s.Details[p.Index], t.get(p.Template).Revision
+		for _, container := range fields.PodSpec(details.Spec).Containers().Keys() {
+			source := digests.SourceOf(details.Spec, container)
+			if im.History.Lookup(container, revision, source) == "" {
+				im.History.Record(container, revision, source, details.Resolved[container])
+			}
+		}
+	}
 }
 
 // recordRevision handles the ready pods of one revision. all is true if the deployment has no other pods.

@@ -39,6 +39,8 @@ type podDetails struct {
 	// Digests are the images that its containers have resolved. Untrusted is true if a member did that, and not a manager.
 	Digests   map[string]string
 	Untrusted bool
+	// Resolved has those of Digests that a manager has got for the containers' current images. It is nil for a pod that serves.
+	Resolved map[string]string
 	// Crashed is true if one of its containers has failed before.
 	Crashed bool
 	// Unsteady is true if it serves, but has yet to pass a probe, or has just started. Unlike [podState.Proving], it is always known.
@@ -83,6 +85,13 @@ func detailsOf(p *lifecycle.Object, serving bool, c lifecycle.Cluster) podDetail
 		Untrusted: image.Untrusted,
 		Unsteady:  serving && (!warmUpEnd(p, c.Now()).IsZero() || !pod.PassedProbes(p)),
 		Absent:    isAbsent(p, c),
+	}
+
+	if !serving {
+		d.Resolved = map[string]string{}
+		for container := range d.Digests { // the order has no effect
+			d.Resolved[container] = pod.ResolvedDigest(p, container)
+		}
 	}
 
 	for _, container := range containersOf(p).All() {
