@@ -50,9 +50,10 @@ func handOver(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifec
 }
 
 // deriveHandover returns the reads of the step handover. There are none if the machine is not drained, or if no other can take its
-// images. Nobody takes those of a member, and a peer below [features.Retention] does not know the step.
+// images. Nobody takes those of a member, and a peer below [features.Retention] does not know the step. A machine whose runtime is
+// unavailable can give none, and that fault must not prevent its drain.
 func deriveHandover(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	if !isDrained(o) || c.Member(o.Key.Name).Untrusted {
+	if !isDrained(o) || c.Member(o.Key.Name).Untrusted || o.Results["runtime"].Code == api.RuntimeUnavailable {
 		return nil
 	}
 	c.Follow(api.Key{Kind: o.Key.Kind})

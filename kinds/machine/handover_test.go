@@ -52,3 +52,12 @@ func TestADrainHandsImagesToTheManagersThatStay(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineWithoutARuntimeCanBeDrained(t *testing.T) {
+	c := fleet{names: []string{"drained", "ready"}}
+	broken := c.Objects("Machine")[0]
+	broken.Results["runtime"] = lifecycle.Result{Phase: lifecycle.PhaseFailed, Code: api.RuntimeUnavailable}
+	if got := deriveHandover(broken, c); got != nil {
+		t.Errorf("the drain waits for a handover with %v", got)
+	}
+}
