@@ -80,3 +80,12 @@ func TestDataOnOneDiskIsOnlyANotice(t *testing.T) {
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[0], "deployment/app"), "!NoCopyOrBackup")
 }
+
+func TestAnImageVolumeHasTheNoticeOnlyOnceItHasFiles(t *testing.T) {
+	s := allOnFirst(t, appWith(withImageVolume))
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[0], imageVolumeKey.String()), "!NoCopyOrBackup")
+
+	s.writeImageData()
+	says(t, s.why(s.machines[0], imageVolumeKey.String()), "notice NoCopyOrBackup")
+}

@@ -70,7 +70,8 @@ func toLostWrites(s *lifecycle.Scene, v State, loss host.Loss) finding.Remedy {
 // ofUnprotected reports a volume whose only disk is that of its home. The data of a fork is a copy itself.
 func ofUnprotected(of lifecycle.Subject) []finding.Finding {
 	v := Of(of.Object)
-	if !of.Works() || v.keepsCopies() || v.spec().Backup().HasTo() || v.spec().Disposable() {
+	isProtected := v.keepsCopies() || v.spec().Backup().HasTo()
+	if !of.Works() || isProtected || v.spec().Disposable() || IsEmpty(of.Object) {
 		return nil
 	}
 	return []finding.Finding{{
