@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
@@ -30,7 +31,7 @@ const shopSpecs = `
 {kind: Pod, name: worker, spec: {volumes: {own: {type: directory}},
   containers: {app: {image: "localhost/hello:1", env: {V: "%[1]s"}, mounts: {own: {path: /own}}}}}}
 ---
-{kind: Job, name: migrate, spec: {retries: 10, containers: {app: {image: "localhost/built:1", env: {V: "%[1]s"}}}}}
+{kind: Job, name: migrate, spec: {retries: 10, containers: {app: {image: "localhost/built:1", refresh: "%[1]s", env: {V: "%[1]s"}}}}}
 `
 
 // shop is a cluster that has updated shopSpecs from the version old to new, with snapshots.
@@ -189,9 +190,13 @@ func TestRollbackWithDataAndItsUndo(t *testing.T) {
 	s.rollBack("first")
 	s.watch(20*time.Second, time.Millisecond)
 	s.wantVersion("old", 5)
-	job := s.machines[0].core.Objects("Job")[0]
-	if got, want := job.Fields.String("spec.containers.app.image"), fmt.Sprintf("%s@sha256:%064x", builtTag, 0); got != want {
-		t.Errorf("the job has the image %s, want %s", got, want)
+	core := s.machines[0].core
+	migration := core.Objects("Job")[0]
+	if got, want := job.NextDigest(migration, core.Cluster(nil), "app"), fmt.Sprintf("sha256:%064x", 0); got != want {
+		t.Errorf("the job runs the image %s, want %s", got, want)
+	}
+	if got := migration.Fields.String("spec.containers.app.image"); got != builtTag {
+		t.Errorf("the job's spec has the image %s, which no update would follow", got)
 	}
 
 	s.rollBack("second")

@@ -6,18 +6,17 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
 
-// pinImages keeps a tag that has moved from bringing the newer program back. Running pods and deployments know the digests of their
-// revisions. For other workloads, it writes the digest of an earlier pod into the edit's image, or else returns a warning.
+// pinImages keeps a tag that has moved from bringing the newer program back. Workloads know the digests of their last
+// revisions. For any other, it writes the digest of an earlier pod into the edit's image, or else returns a warning.
 func pinImages(c *peer.Core, e peer.Edit) (warnings []string) {
 	now, exists := c.Cluster(nil).Object(e.Key)
-	if exists && !now.Deleted && knowsDigests(now, e.Restores) {
+	if exists && !now.Deleted && knowsDigests(now, c.Catalog().Table(e.Key.Kind), e.Restores) {
 		return nil
 	}
 
@@ -38,11 +37,10 @@ func pinImages(c *peer.Core, e peer.Edit) (warnings []string) {
 	return warnings
 }
 
-func knowsDigests(o *lifecycle.Object, revision uint64) bool {
+func knowsDigests(o *lifecycle.Object, kind api.Table, revision uint64) bool {
 	status := o.Status()
 	ranOnlyOne := status.Has("status.running") && len(status.Keys(api.LoopStatus(pod.LoopImage)+".digests")) == 0
-	return ranOnlyOne || len(pod.DigestsAt(status, deployment.LoopDeployment, revision)) > 0 ||
-		len(pod.DigestsAt(status, pod.LoopImage, revision)) > 0
+	return ranOnlyOne || len(pod.DigestsAt(status, pod.DigestLoop(kind), revision)) > 0
 }
 
 // earlierDigest returns the digest of a container in the workload's last pod from before the revision was replaced, or "".
