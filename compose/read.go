@@ -315,7 +315,7 @@ var reasons = map[string]string{
 
 	"dns":         "the address would lead elsewhere, so the pod uses the name servers of its machine",
 	"platform":    "each machine runs the image for its own processor",
-	"pull_policy": "a pod keeps its image until `peer restart` looks for a newer one",
+	"pull_policy": "a pod keeps its image until `peer update` looks for a newer one",
 }
 
 // isolating lists the settings of a service that may isolate it, and so are never omitted.

@@ -144,8 +144,8 @@ var own = append(podset.Own{
 	{Path: FieldPercent, Type: api.TypeInt, Default: "100",
 		Doc: "How many of the pods run the newest revision, in percent. The others run the revision that was last rolled out to all " +
 			"pods. Below 100, these pods get the revision even if no pod has proven it. " +
-			"`peer roll` writes it, and later changes of the spec keep it. It does not hold back new values of configs and " +
-			"secrets; a pause does."},
+			"`peer roll` writes it. The next change of the pods' spec sets it to 100, unless that gives a percentage itself, or " +
+			"begins the deployment's first rollout. It does not hold back new values of configs and secrets; a pause does."},
 	{Path: FieldRetry, Type: api.TypeInt,
 		Doc: "A number that `peer roll NAME retry` changes, so that a failed revision gets another trial."},
 	{Path: FieldPaused, Type: api.TypeBool, Default: "false",

@@ -17,8 +17,9 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.refresh", Type: api.TypeString,
 		Doc: "Any text, such as a time. When it is new to the pod, the image's tag is looked up in its registry again. " +
 			"The container restarts only if the image differs. " +
-			"In its pods, a deployment appends the revision and its digest. If the registry fails, a machine that has the image runs " +
-			"that one. The last ten changes of images are remembered for rollbacks, until a stop or a deletion."},
+			"In its pods, a deployment or a job appends the revision and its digest, once a manager has resolved that; until then, " +
+			"each new pod on a member looks the tag up. If the registry fails, a machine that has the image runs " +
+			"that one. The last ten changes of images are remembered for rollbacks."},
 	{Path: "spec.containers.*.role", Type: api.TypeString, Enum: []string{host.RoleInit, host.RoleSidecar},
 		Doc: "A sidecar starts first and stops last, and ends when the containers without a role have ended. Other containers start only while its startup and readiness probes pass. " +
 			"Init containers run next, in the order of their names, and each must succeed. One runs again when it changes, when the pod moves, after a power cut, and after `peer restart`."},
@@ -216,7 +217,7 @@ var podFields = []api.Field{
 	{Path: "status.images.*", Type: api.TypeString, Owner: LoopImage,
 		Doc: "The digest of the image that the container runs."},
 	{Path: "status.resolved.*", Type: api.TypeString, Owner: LoopImage,
-		Doc: "The image reference that was resolved to the digest. The digest stays until the reference changes or `peer restart` resolves it again."},
+		Doc: "The image reference that was resolved to the digest. The digest stays until the reference or the refresh changes, as by `peer update`."},
 	{Path: "status.objects.waits", Type: api.TypeString, Owner: LoopObjects,
 		Doc: "The object that the pod waits for."},
 	{Path: "status.data.*.fixed", Type: api.TypeString, Owner: LoopData,
