@@ -155,8 +155,12 @@ func (p *Project) placeGroup(ctx context.Context, c Store, group []*sharer) erro
 	}
 
 	for _, s := range group {
-		if !s.isDormant {
-			s.fields[fieldHostname] = api.Str(machine)
+		if s.isDormant {
+			continue
+		}
+		s.fields[fieldHostname] = api.Str(machine)
+		if s.key.Kind == "Deployment" { // so that a drain stops a reader too, instead of waiting for it to leave
+			s.fields["spec.onLoss"] = api.Str(pod.LossWait)
 		}
 	}
 	p.note("the pods of %s share a path of their machine, so they run on %s", strings.Join(names, ", "), machine)

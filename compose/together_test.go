@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds/pod"
 )
 
 func (cluster) Machines(context.Context, *apiv1.MachinesRequest) (*apiv1.MachinesResponse, error) {
@@ -87,6 +88,9 @@ func TestAStoppedOrLeftOutWriterKeepsItsMachine(t *testing.T) {
 		p, _ := c.plan(t, services, Options{Cluster: c, Without: without})
 		if got := p.Objects[deploymentKey("b")].String(fieldHostname); got != "m3" {
 			t.Errorf("without %v, the reader runs on %q, want m3", without, got)
+		}
+		if got := pod.TiedBy(p.Objects[deploymentKey("b")]); len(got) != 1 {
+			t.Errorf("without %v, the reader is tied by %q, and so would hold up a drain", without, got)
 		}
 	}
 }

@@ -347,6 +347,19 @@ func TestATiedPodStaysWithItsDirectory(t *testing.T) {
 	}
 }
 
+func TestADrainStopsAPodThatReadsADirectoryOfItsRequiredMachine(t *testing.T) {
+	s := newScenario(t, 3, appWith(`onLoss: wait, require: {node.hostname: m1},
+		containers: {app: {image: "localhost/hello:1", mounts: {hub: {machine: /srv/hub, path: /hub, readonly: true}}}}`))
+	m1, m2 := s.machines[0], s.machines[1]
+
+	s.write(m2, drainOf(m1))
+	s.wantPodsOn(0)
+	s.wantDrained(m1)
+
+	s.write(m2, resumeOf(m1))
+	s.wantPodsOn(1, m1)
+}
+
 func TestATiedPodWaitsForRoomOnItsMachine(t *testing.T) {
 	for _, text := range []string{appWith(tied), waiting + appWith(tiedBoth)} {
 		s := allOnFirst(t, strings.Replace(text, "mounts:", "resources: {cpu: 500m}, mounts:", 1))

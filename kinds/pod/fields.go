@@ -126,7 +126,8 @@ var podFields = []api.Field{
 	{Path: "spec.onLoss", Type: api.TypeString, Enum: []string{LossReplace, LossWait, LossFailover},
 		Computed: "replace, or wait for a pod with volumes",
 		Doc: "What happens when the pod's machine is silent. With replace, the pod runs elsewhere after its grace. With wait, it waits until the machine is back or a person decides. " +
-			"If it also writes to a directory of the machine, it stays there through a drain or a stop. " +
+			"If it also writes to a directory of the machine, or reads one and requires that machine by name, " +
+			"it stays there through a drain or a stop. " +
 			"With failover, it runs elsewhere when its lease has ended, so it never runs twice at the same time: it stops when its " +
 			"machine can't renew the lease. It is frozen then, goes on if the lease returns within 15s and no other machine has had it, " +
 			"and is killed otherwise. A pod with volumes fails over only if all of them have copies. If you stop or delete a pod " +

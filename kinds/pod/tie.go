@@ -20,6 +20,7 @@ import (
 func Parked(o *lifecycle.Object) bool { return maintenance.Parked(o) }
 
 // TiedBy returns the directories that tie the pods of a spec to their machines: those that they write to, if they have onLoss: wait.
+// If the spec says so and names one machine, those that they read count too, since another pod may write them.
 func TiedBy(f api.Fields) (dirs []string) {
 	spec := fields.PodSpec(f)
 	waits := spec.OnLoss() == LossWait || (!spec.HasOnLoss() && HasVolumes(f))
@@ -27,9 +28,18 @@ func TiedBy(f api.Fields) (dirs []string) {
 		return nil
 	}
 
+	dirs = machineDirectories(f, false)
+	if len(dirs) == 0 && spec.HasOnLoss() && f.Has(api.Child("spec.require", sched.LabelHostname)) {
+		return machineDirectories(f, true)
+	}
+	return dirs
+}
+
+// machineDirectories returns the paths of the machine that a spec mounts for writing, or else those that it mounts read-only.
+func machineDirectories(f api.Fields, readOnly bool) (dirs []string) {
 	for path := range f { // sorted below
 		mount, ok := strings.CutSuffix(path, ".machine")
-		if ok && api.Match("spec.containers.*.mounts.*", mount) && !f.Bool(mount+".readonly") {
+		if ok && api.Match("spec.containers.*.mounts.*", mount) && f.Bool(mount+".readonly") == readOnly {
 			dirs = append(dirs, f.String(path))
 		}
 	}
@@ -115,7 +125,7 @@ func keepTied(o *lifecycle.Object, c lifecycle.Cluster, need *sched.Need, machin
 // tieOf returns a clause that says why a pod stays on its drained machine.
 func tieOf(o *lifecycle.Object) string {
 	if dirs := TiedBy(o.Fields); len(dirs) > 0 {
-		return "it writes to " + finding.List(dirs) + " there"
+		return "it uses " + finding.List(dirs) + " there"
 	}
 	return "it shares a volume with a pod that writes to a directory there"
 }
