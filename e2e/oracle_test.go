@@ -65,6 +65,9 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	for _, volume := range []string{"written", "store", "empty", "missing", "of-root", "of-user", "new"} {
 		c.remove(t, "volume/oracle/"+volume)
 	}
+	for _, replica := range []string{"plain-0", "tuned-0", "files-0", "sealed-0", "mail-0", "mail-1", "short-0", "agent-0"} {
+		c.remove(t, "volume/oracle/"+replica+"-image-volumes")
+	}
 	c.must(t, 1, "image", "load", "-f", image)
 	if a := c.ask(t, 1, "", "apply", "-f", file); a.code != 0 || strings.Contains(a.String(), "left out") {
 		t.Fatal(a)

@@ -196,6 +196,31 @@ func TestImageVolumeIsAdoptedOnceAllPeersKnowIt(t *testing.T) {
 	s.want(1, 1)
 }
 
+func TestOnlyAnImageVolumeWithFilesLacksABackup(t *testing.T) {
+	s := newScenario(t, 1, appWith(withImageVolume))
+	s.wantImageData(0)
+	says(t, s.why(s.machines[0], "volume/"+imageVolumeKey.Name), "!neither a copy nor a backup")
+
+	s.writeImageData()
+	says(t, s.why(s.machines[0], "volume/"+imageVolumeKey.Name), "neither a copy nor a backup")
+}
+
+func TestAPersonTakesAnImageVolumeOverWithASpec(t *testing.T) {
+	for name, spec := range map[string]string{
+		"app-0-image-volumes": appWith(withImageVolume),
+		"app-image-volumes":   "{kind: Pod, name: app, spec: {" + withImageVolume + "}}",
+	} {
+		s := newScenario(t, 3, spec)
+		s.writeImageData()
+		s.apply(s.machines[0], "{kind: Volume, name: "+name+", spec: {copies: 1}}")
+		s.wantImageData(1)
+		s.want(1, 1)
+		if v := volume.Of(s.liveVolumes()[0]); v.Implicit() || v.Fields.Int("spec.copies") != 1 {
+			t.Errorf("%s has the fields %v", name, v.Fields)
+		}
+	}
+}
+
 func TestImageVolumeCountsAgainstNoQuota(t *testing.T) {
 	s := newScenario(t, 1, "{kind: Namespace, name: default, spec: {quota: {disk: 1Gi}}}\n---\n"+appWith(withImageVolume))
 	s.wantImageData(0)
