@@ -34,6 +34,8 @@ type Header struct {
 	// Cuts holds the heads of each member's logs, for its removal.
 	Cuts    map[crdt.MachineID]crdt.Heads
 	Secrets []vault.Item
+	// Addresses are those of the machines' streams, as "host:port".
+	Addresses []string
 }
 
 // record is a batch of a log if Key is empty, or else a key of the store that is the same on all machines.

@@ -110,12 +110,16 @@ func HasRun() bool {
 }
 
 // Restore makes this machine the only member of the cluster in a backup.
-// It restores everything or nothing, and returns the backup's time.
-func Restore(cfg Config, plain io.Reader) (time.Time, error) {
+// It restores everything or nothing, and returns the backup's time. Unless it is confirmed, it fails with the code Unconfirmed if an old
+// machine answers.
+func Restore(ctx context.Context, cfg Config, plain io.Reader, confirmed bool) (time.Time, error) {
 	cfg = cfg.withDefaults()
 	from, err := backup.NewReader(plain)
 	if err = cmp.Or(cfg.validate(), err); err != nil {
 		return time.Time{}, err
 	}
-	return from.Time, home.Restore(cfg.home(), from)
+	if confirmed {
+		from.Addresses = nil
+	}
+	return from.Time, home.Restore(ctx, cfg.home(), from)
 }

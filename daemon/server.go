@@ -44,7 +44,7 @@ func (d *Daemon) buildServer(context.Context) (err error) {
 
 // serverConfig returns the configuration of the API server.
 func (d *Daemon) serverConfig() server.Config {
-	backups := &home.BackupWriter{Version: d.cfg.Version, Home: d.home, Core: d.core, Vault: d.vault}
+	backups := &home.BackupWriter{Version: d.cfg.Version, Home: d.home, Core: d.core, Vault: d.vault, Addresses: d.mesh.InviteAddresses}
 	collectors := d.newCollectors()
 	collectors.Doctor = d.newDoctor(collectors.Links)
 	return server.Config{

@@ -86,7 +86,7 @@ func TestRestoreKeepsUsersAndTheirTrail(t *testing.T) {
 	alice.works(t, "", "backup "+file+" --to "+alice.publicKey())
 
 	c, dir := newLab(t, built.peer, 1) // removes the old lab
-	says(t, c.program(t, "", "restore", file, "--data", filepath.Join(dir, "1/data"), "--name=m1",
+	says(t, c.restore(t, file, "--data", filepath.Join(dir, "1/data"), "--name=m1",
 		"--machine-id=lab-"+filepath.Base(dir)+"-1", "--identity", strings.TrimSuffix(alice.publicKey(), ".pub")).String(), "exit code 0")
 	c.boot(t)
 	c.plugInLaptops(t)

@@ -24,6 +24,12 @@ func (c *cluster) identity(t *testing.T, n int) (string, *apiv1.HistoryResponse)
 	return got.GetCluster(), history
 }
 
+// restore runs `peer restore` in the network of the first machine, where the old machines' addresses are the lab's.
+func (c *cluster) restore(t *testing.T, args ...string) answer {
+	t.Helper()
+	return c.program(t, "", append([]string{"lab", "exec", "--name", labName, "1", "--", c.peer, "restore"}, args...)...)
+}
+
 // A backup from a machine without the root key restores the cluster on empty disks, with its identity and history.
 // All pods run again, also one that needs a quorum.
 func TestBackupIsRestoredOnNewMachines(t *testing.T) {
@@ -51,10 +57,15 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	says(t, old.must(t, 2, "backup", file), id)
 	old.hides(t, allSecrets()...)
 
+	early := t.TempDir()
+	refused := old.restore(t, file, "--data", early)
+	says(t, refused.String(), "exit code 4", "machine m1 still answers", "machine m2 still answers", "machine m3 still answers", "--yes")
+	says(t, old.restore(t, file, "--data", early, "--yes").String(), "exit code 0", "restored the cluster")
+
 	c, dir := newLab(t, built.peer, 3) // removes the old lab
 	data := filepath.Join(dir, "1/data")
 	restore := func(file string) answer {
-		return c.program(t, "", "restore", file, "--data", data, "--name=m1", "--machine-id=lab-"+filepath.Base(dir)+"-1")
+		return c.restore(t, file, "--data", data, "--name=m1", "--machine-id=lab-"+filepath.Base(dir)+"-1")
 	}
 	says(t, restore(file).String(), "exit code 0", "restored the cluster")
 	refuses(t, restore(file), "belongs to cluster "+id)

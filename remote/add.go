@@ -34,6 +34,8 @@ type Installer struct {
 	Fix func(h Host, commands string) bool
 	// Backup, if set, holds the cluster that Create restores. It is not encrypted.
 	Backup io.Reader
+	// Confirmed restores the backup although an old machine answers. Otherwise Create fails with the code Unconfirmed then.
+	Confirmed bool
 	// Programs holds programs for Linux by architecture, as in GOARCH. A host that lacks the program gets the one that fits.
 	// If Programs is empty, it gets the running program.
 	Programs map[string][]byte
@@ -125,7 +127,7 @@ func (in Installer) begin(ctx context.Context, h Host) error {
 	}
 	said, err := "creating a cluster", in.prepare(ctx, h, 0)
 	if err == nil && in.Backup != nil {
-		said, err = h.run(ctx, in.Backup, "peer restore - --decrypted"+in.homeFlags())
+		said, err = in.restore(ctx, h)
 	}
 	if err != nil {
 		return err
@@ -175,17 +177,6 @@ func (in Installer) redeem(ctx context.Context, h Host, token string, args ...st
 	script := "PEER_JOIN_CODE=1 peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() + quote(args...)
 	out, err := h.run(ctx, strings.NewReader(token), script) // other users can read arguments
 	return withJoinCode(out, err)
-}
-
-// homeFlags returns the flags that decide where and under which name the machine keeps its membership.
-func (in Installer) homeFlags() string {
-	var flags []string
-	for _, f := range in.flags {
-		if strings.HasPrefix(f, "--data=") || strings.HasPrefix(f, "--machine-id=") || strings.HasPrefix(f, "--name=") {
-			flags = append(flags, f)
-		}
-	}
-	return quote(flags...)
 }
 
 const (

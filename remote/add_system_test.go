@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/remote/sshtest"
 )
 
@@ -44,6 +45,23 @@ func create(t *testing.T, in Installer, program, script string) (*Contexts, erro
 		t.Fatal(err)
 	}
 	return all, in.Create(t.Context(), all, "shop")
+}
+
+func TestARestoreOnAHostPassesItsQuestionOn(t *testing.T) {
+	const peer = `case "$*" in
+"restore - --decrypted") printf 'm2 still answers\nadd --yes\n' >&2; exit 4;;
+install*) echo installing >&2; exit 1;;
+esac`
+	in := Installer{Say: t.Logf, Backup: strings.NewReader("backup")}
+	_, err := create(t, in, "peer", peer)
+	if api.CodeOf(err) != api.Unconfirmed || !strings.HasSuffix(err.Error(), "\nm2 still answers") {
+		t.Errorf("got %v, want the host's question", err)
+	}
+
+	in.Confirmed = true
+	if _, err := create(t, in, "peer", peer); !strings.Contains(fmt.Sprint(err), "installing") {
+		t.Errorf("got %v, want the restore to go on", err)
+	}
 }
 
 func TestAHostIsLoggedInToOnce(t *testing.T) {

@@ -62,9 +62,16 @@ func (h Host) run(ctx context.Context, input io.Reader, script string) (string, 
 	cmd := h.command(ctx, script)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, &out, &errs
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return out.String(), cmp.Or(ctx.Err(), h.failure(err, errs.String()))
+		return out.String(), cmp.Or[error](ctx.Err(), &scriptError{h.failure(err, errs.String()), cmd.ProcessState.ExitCode(), errs.String()})
 	}
 	return out.String(), nil
+}
+
+// scriptError is the failure of a script, with its exit code and its standard error.
+type scriptError struct {
+	error
+	code int
+	said string
 }
 
 func (h Host) failure(err error, said string) error {

@@ -12,6 +12,7 @@ import (
 	mathrand "math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -30,6 +31,8 @@ type BackupWriter struct {
 	Home    *Home
 	Core    *peer.Driver
 	Vault   *vault.Follower
+	// Addresses returns those at which this machine can be reached, as "host:port".
+	Addresses func(context.Context) ([]string, error)
 }
 
 // Write writes the cluster's state, as this machine knows it.
@@ -56,6 +59,9 @@ func (b *BackupWriter) Write(ctx context.Context, w io.Writer) (err error) {
 	if h.Secrets, err = b.Vault.All(ctx); err != nil {
 		return err
 	}
+	own, _ := b.Addresses(ctx) // a machine that has none must still make backups
+	h.Addresses = slices.Compact(slices.Sorted(slices.Values(append(own, streamAddresses(b.Home.Peers().Known())...))))
+
 	// The snapshot goes to a file first, because a slow reader would keep the store from being reopened.
 	f, err := os.CreateTemp(b.Home.cfg.Data, "backup")
 	if err != nil {
@@ -85,7 +91,7 @@ func spool(w io.Writer, f *os.File, write func(io.Writer) error) error {
 }
 
 // Restore fills an empty data directory from a backup. It restores everything or nothing.
-func Restore(cfg Config, from *backup.Reader) error {
+func Restore(ctx context.Context, cfg Config, from *backup.Reader) error {
 	h, err := OpenEmpty(cfg)
 	if err != nil {
 		return err
@@ -103,7 +109,7 @@ func Restore(cfg Config, from *backup.Reader) error {
 	if h, err = OpenEmpty(aside); err != nil {
 		return err
 	}
-	if err := errors.Join(h.restore(from), h.Store.Close()); err != nil {
+	if err := errors.Join(h.restore(ctx, from), h.Store.Close()); err != nil {
 		return err
 	}
 	for _, name := range []string{"root.key", "machine.key", restoredFile, vault.Dir, "store"} { // the store makes the machine a member
@@ -114,8 +120,11 @@ func Restore(cfg Config, from *backup.Reader) error {
 	return fsync.Dir(cfg.Data)
 }
 
-func (h *Home) restore(from *backup.Reader) (err error) {
+func (h *Home) restore(ctx context.Context, from *backup.Reader) (err error) {
 	if h.Log, err = from.CopyTo(h.Store); err != nil {
+		return err
+	}
+	if err := h.checkSurvivors(ctx, from.Addresses); err != nil {
 		return err
 	}
 	if from.RootKey != nil {

@@ -37,7 +37,7 @@ func TestReleasedBackupIsRestored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Restore(cfg, from); (err == nil) != (size == len(file)) {
+		if err := Restore(t.Context(), cfg, from); (err == nil) != (size == len(file)) {
 			t.Fatalf("with %d of %d bytes: %v", size, len(file), err)
 		}
 	}

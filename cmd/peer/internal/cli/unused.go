@@ -27,6 +27,10 @@ var authorCommands = []string{
 // A group stands for its subcommands.
 var offlineCommands = []string{"config", "context", "demo-image", "import", "lab", "sim", "version"}
 
+// selectors choose what a command acts on. An empty one, as from a variable that is not set, would choose the default instead: the live
+// volume, production, or the current cluster.
+var selectors = []string{"as", "at", "lab", "machine", "on", "project", "replace", "socket", "to"}
+
 // flagConflict says that a command doesn't use some flags if another is given, or with absent, if it is not.
 type flagConflict struct {
 	command string
@@ -42,6 +46,7 @@ var flagConflicts = []flagConflict{
 	{command: "deploy", other: "from-docker", unused: []string{"name"}},
 	{command: "diff", other: "lose", unused: []string{"env-file", "profile", "project", "prune", "without"}},
 	{command: "doctor", other: "fix", absent: true, unused: []string{"yes"}},
+	{command: "join", other: "replace", unused: []string{"name"}},
 	{command: "plan", other: "lose", unused: []string{"env-file", "profile", "project", "prune", "without"}},
 }
 
@@ -59,6 +64,12 @@ func refuseUnusedFlags(cmd *cobra.Command) error {
 	name, given := firstName(cmd), cmd.Flags().Changed
 	if given("author") && !slices.Contains(authorCommands, name) {
 		return fmt.Errorf("`%s` records no author; leave out --author", cmd.CommandPath())
+	}
+
+	for _, flag := range selectors {
+		if given(flag) && cmd.Flag(flag).Value.String() == "" {
+			return fmt.Errorf("--%s is empty; if that is a variable, set it, or else leave the flag out", flag)
+		}
 	}
 
 	group, _, _ := strings.Cut(name, " ")

@@ -21,6 +21,15 @@ func TestAFlagThatWouldBeIgnoredIsRefused(t *testing.T) {
 		"plan --lose m2 --prune":           "--prune has no effect with --lose",
 		"analyze --dot -o json":            "--output has no effect with --dot",
 		"deploy --from-docker --name web":  "--name has no effect with --from-docker",
+		"join --replace m2 --name m4":      "--name has no effect with --replace",
+		"restore file --new spare":         "--new needs hosts",
+		"restore file root@m1 --data /srv": "--data is for this machine",
+		"restore file --cpu 2":             "has no flag --cpu",
+		"volume recover db m1/1 --as=":     "--as is empty",
+		"volume restore db --as=":          "--as is empty",
+		"deploy --project=":                "--project is empty",
+		"delete project/shop --on=":        "--on is empty",
+		"rollback web --to=":               "--to is empty",
 		"lab status --lab one/1 --name b":  "name two labs",
 	} {
 		t.Run(line, func(t *testing.T) { execute(t, "/nowhere", typed{args: strings.Fields(line)}).wantErr(t, 1, want) })

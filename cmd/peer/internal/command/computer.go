@@ -23,4 +23,5 @@ type Computer interface {
 }
 
 // RestoreFunc makes this computer the only member of the cluster in a decrypted backup. It returns the backup's time.
-type RestoreFunc func(backup io.Reader) (made time.Time, err error)
+// Unless it is confirmed, it fails with the code Unconfirmed if an old machine answers.
+type RestoreFunc func(backup io.Reader, confirmed bool) (made time.Time, err error)

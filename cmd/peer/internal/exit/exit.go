@@ -29,7 +29,7 @@ const exitCodesHelp = `The exit codes of all commands:
     1   an error; the message is on the standard error output. doctor: it found a problem
     2   plan: something would change; with --lose, something would not come back
     3   status, why: progressing
-    4   status, why: blocked until something changes
+    4   status, why: blocked until something changes. restore: an old machine still answers
     5   status, why: failed; it is being retried
     6   up, join: restarting the peer does not help, because this machine was removed from its cluster or has no IPv6
     7   status, why with --strict: converged, but with a finding that is a warning or critical

@@ -46,8 +46,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	cmd := command.Group(&cobra.Command{
 		Use: "volume", Short: "Move, back up and restore the data of pods", Long: volumeHelp,
 	})
-	var output, at string
-	var as newName
+	var output, at, as string
 	var plan, deleted bool
 	list := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"},
@@ -104,12 +103,18 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	add("backups VOLUME", "List the backups", "backups db-0-data", only(volumes.Volume.ListBackups))
 	add("verify VOLUME", "Read and check all backups", "verify db-0-data", only(volumes.Volume.Verify))
 	restore := add("restore VOLUME", "Continue from a backup, and set the current data aside", "restore db-0-data --at 2026-03-01 --as old-db",
-		func(v volumes.Volume, ctx context.Context, _ string) error { return v.Restore(ctx, at, string(as)) })
+		func(v volumes.Volume, ctx context.Context, _ string) error { return v.Restore(ctx, at, as) })
 	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
-	restore.Flags().Var(&as, "as", "restore into a new volume of this `NAME` instead")
-	recovery := add("recover VOLUME DATA", recoverShort, "recover db-0-data m2/1", as.recover)
+	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
+	recovery := add("recover VOLUME DATA", recoverShort, "recover db-0-data m2/1",
+		func(v volumes.Volume, ctx context.Context, data string) error {
+			if as != "" {
+				return v.RecoverAs(ctx, data, as)
+			}
+			return v.Recover(ctx, data)
+		})
 	recovery.Long = recoverHelp
-	recovery.Flags().Var(&as, "as", "copy the data into a new volume of this `NAME` instead")
+	recovery.Flags().StringVar(&as, "as", "", "copy the data into a new volume of this `NAME` instead")
 	add("accept VOLUME", acceptShort, "accept db-0-data", only(volumes.Volume.Accept)).Long = acceptHelp
 	withRevoke(c, add)
 	cmd.AddCommand(discardCommand(c))

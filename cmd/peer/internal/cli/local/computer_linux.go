@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/cli/labs"
@@ -33,16 +32,16 @@ func (linuxMachine) AddCommands(c *command.Parts, root *cobra.Command) {
 }
 
 func (linuxMachine) Restorer(c *command.Parts, cmd *cobra.Command) command.RestoreFunc {
-	f := &daemonFlags{build: c.Build}
-	f.add(cmd)
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" && f.Name != "machine-id" })
+	f := &daemonFlags{build: c.Build, level: "info"}
+	f.addIdentity(cmd)
+	f.addName(cmd)
 
-	return func(backup io.Reader) (time.Time, error) {
+	return func(backup io.Reader, confirmed bool) (time.Time, error) {
 		cfg, err := f.config(cmd.ErrOrStderr())
 		if err != nil {
 			return time.Time{}, err
 		}
-		return daemon.Restore(cfg, backup)
+		return daemon.Restore(cmd.Context(), cfg, backup, confirmed)
 	}
 }
 

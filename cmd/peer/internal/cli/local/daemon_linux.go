@@ -28,22 +28,31 @@ type daemonFlags struct {
 	authFile  string
 }
 
+// addIdentity adds the flags that say which machine this is.
+func (f *daemonFlags) addIdentity(c *cobra.Command) {
+	c.Flags().StringVar(&f.cfg.Data, "data", daemon.DefaultData, "the peer's data directory")
+	c.Flags().StringVar(&f.cfg.MachineID, "machine-id", "", "identity of the computer (default: /etc/machine-id)")
+}
+
+func (f *daemonFlags) addName(c *cobra.Command) {
+	c.Flags().StringVar(&f.cfg.Name, "name", "", "the machine's name (default: the host's name)")
+}
+
 // addPlaces adds the flags that say where a peer keeps its things, for a command that doesn't run one.
 func (f *daemonFlags) addPlaces(c *cobra.Command) {
+	f.addIdentity(c)
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Data, "data", daemon.DefaultData, "the peer's data directory")
 	fl.StringVar(&f.cfg.Socket, "listen-socket", daemon.DefaultSocket, "Unix socket that commands use")
 	fl.StringVar(&f.cfg.ContainerdSocket, "containerd", "", "containerd's socket (default: the system's, or else that of a containerd that the peer starts)")
 	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine; "+
 		"a unit that peer install did not write then needs ProtectControlGroups=no (default starling)")
-	fl.StringVar(&f.cfg.MachineID, "machine-id", "", "identity of the computer (default: /etc/machine-id)")
 	fl.StringVar(&f.level, "log", "info", "minimum level of log messages: debug, info, warn, error")
 }
 
 func (f *daemonFlags) add(c *cobra.Command) {
 	f.addPlaces(c)
+	f.addName(c)
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Name, "name", "", "the machine's name (default: the host's name)")
 	fl.StringVar(&f.bind, "bind", "", "address to listen on (default: all)")
 	fl.Uint16Var(&f.cfg.GossipPort, "gossip-port", 0, "UDP port of membership (default 7946)")
 	fl.Uint16Var(&f.cfg.StreamPort, "stream-port", 0, "TCP port of replication and the members' API (default 7947)")

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"io"
 	"os"
 	"testing"
 
@@ -17,9 +16,9 @@ func TestARestoreWarnsOfAnotherVersion(t *testing.T) {
 
 	for own, want := range map[string]bool{backup.VersionOf(bytes.NewReader(file)): false, "0.0.9": true} {
 		warned := false
-		passed, err := io.ReadAll(noteVersion(bytes.NewReader(file), own, func(string, ...any) { warned = true }))
-		if err != nil || warned != want || !bytes.Equal(passed, file) {
-			t.Errorf("version %s: warned %t, and passed on %d of %d bytes: %v", own, warned, len(passed), len(file), err)
+		noteVersion(file, own, func(string, ...any) { warned = true })
+		if warned != want {
+			t.Errorf("version %s: warned %t, want %t", own, warned, want)
 		}
 	}
 }
