@@ -193,6 +193,10 @@ func (p *conversion) settleReferences() {
 				p.store(at.whole(), text)
 				fields[path] = api.Str(referenceTo(at.whole()))
 			}
+
+			if !strings.Contains(fields.String(path), referenceTo(at.whole())) { // the conversion may have stored it as a whole
+				delete(p.Objects[secret.Key(p.Namespace, variablesSecret)], api.Child(secret.Values, at.whole()))
+			}
 		}
 	}
 }

@@ -154,8 +154,8 @@ func TestATokenBesideAPasswordStaysInTheSecret(t *testing.T) {
 	}
 
 	c.applyAll(t, services)
-	if got := c[secret.Key("p", variablesSecret)].Map(secret.Values)["a.V_TOKEN"]; got != want {
-		t.Errorf("an apply without the variables stores %q, want %q", got, want)
+	if got := c.variable("a", "V_TOKEN"); got != want || strings.Contains(c.logged(), "hidden") {
+		t.Errorf("an apply without the variables gives %q, want %q", got, want)
 	}
 }
 

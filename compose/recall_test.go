@@ -178,7 +178,7 @@ func TestAKeptVariableIsNoChange(t *testing.T) {
 	laptop := checkout{files: map[string]string{
 		".env": "TAG=7\nREDIS_PASSWORD=short\nMEMORY=512m\nPORTS=8080:81\nWORD=hidden\nURL=db://u:${WORD}@db\nSTRIPE=a-hidden-token\n" +
 			"ADMIN_SECRET=a-long-admin-secret",
-		"extra.env": "MODE=fast\nMAIL_PASSWORD=a-hidden-password",
+		"extra.env": "MODE=fast\nMAIL_PASSWORD=a-hidden-password\nADMIN_SECRET=a-long-admin-secret",
 	}}
 	c := cluster{}
 	c.mustDeploy(t, file, laptop)

@@ -76,10 +76,12 @@ func TestAStoredVariableSurvivesAnApplyThatLacksIt(t *testing.T) {
 // forgetOwnNames leaves service a and the secret with a whole value alone, and none of its parts.
 func (c cluster) forgetOwnNames() {
 	spec := c[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]
+	wholes := api.Fields{}
 	for _, name := range spec.Keys(app + "env") {
+		wholes[api.Child(secret.Values, "a."+name)] = api.Str(c.variable("a", name))
 		spec[api.Child(app+"env", name)] = api.Str(referenceTo("a." + name))
 	}
-	maps.DeleteFunc(c[secret.Key("p", variablesSecret)], func(path, _ string) bool { return !strings.Contains(path, "a.V") })
+	c[secret.Key("p", variablesSecret)] = wholes
 }
 
 func TestAValueThatIsStoredOnlyAsAWholeSurvives(t *testing.T) {
