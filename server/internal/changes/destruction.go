@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/spec/fork"
-	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -125,31 +122,4 @@ func (s Set) checkLosses(c *peer.Core, author string, prepared []peer.Edit) *api
 		return fault
 	}
 	return question
-}
-
-// eraseWithin bounds the wait for the machines that erase the data of volumes.
-const eraseWithin = time.Minute
-
-// eraseVolumes has the machines remove the data of the volumes that a change set has erased. A machine that fails, as while a pod still
-// runs, does so by itself later.
-func (w Writer) eraseVolumes(ctx context.Context, outcomes []*apiv1.Outcome) {
-	var erased []api.Key
-	for _, o := range outcomes {
-		if key := wire.KeyOf(o.GetKey()); volume.Is(key) && o.GetResult() == "erased" {
-			erased = append(erased, key)
-		}
-	}
-	if len(erased) == 0 {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, eraseWithin)
-	defer cancel()
-	all, _ := w.Volumes(ctx, &apiv1.VolumesRequest{})
-	for _, d := range all.GetData() {
-		if slices.Contains(erased, wire.KeyOf(d.GetKey())) {
-			req := &apiv1.DiscardDataRequest{Key: d.GetKey(), Machine: d.GetMachine(), Name: d.GetName(), Now: true}
-			_, _ = w.Snapshots.DiscardOn(ctx, req)
-		}
-	}
 }

@@ -54,8 +54,8 @@ func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error
 		return nil, err
 	}
 
-	w.eraseVolumes(ctx, out.GetOutcomes())
-	out.Warnings = append(out.Warnings, kept...)
+	unerased := w.eraseVolumes(ctx, out.GetOutcomes())
+	out.Warnings = slices.Concat(out.Warnings, kept, unerased)
 	return out, nil
 }
 
