@@ -107,7 +107,7 @@ type Table struct {
 	RunsToEnd bool
 	// HoldsValues is true if other objects can use values of each object.
 	HoldsValues bool
-	// Sealed says that the values are encrypted and kept outside of the log. Deleting an object erases them permanently.
+	// Sealed says that the values are encrypted and kept outside of the log. They are erased a day after the object's deletion.
 	Sealed bool
 	// Defines says what each object adds to the cluster, if anything.
 	Defines Definition

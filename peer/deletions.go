@@ -89,6 +89,29 @@ func KeptDeletion(c *Core, key api.Key) (Deletion, bool) {
 	return all[0], true
 }
 
+// KeptImageVolumes returns the deleted implicit volumes of a deleted workload, as far as their data is still kept. Its spec does not
+// name them.
+func KeptImageVolumes(c *Core, owner api.Key) (keys []api.Key) {
+	if _, exists := c.engine.Live(crdt.Ref(owner)); exists || len(c.Incarnations(owner)) == 0 {
+		return nil
+	}
+
+	for _, key := range c.Keys() {
+		if !volume.Is(key) || key.Namespace != owner.Namespace {
+			continue
+		}
+		d, isKept := KeptDeletion(c, key)
+		if !isKept {
+			continue
+		}
+		spec := api.Fields(d.Object.Values())
+		if spec.Bool(volume.FieldImplicit) && spec.String(volume.FieldOwner) == owner.String() {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // prepareErasure converts the edit of [Erase] to a change. If the object exists, expand has put its deletion first.
 func (w *writes) prepareErasure(key api.Key) (crdt.Change, Outcome, *api.Error) {
 	o, exists := w.c.engine.Live(crdt.Ref(key))

@@ -12,8 +12,10 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
 
@@ -170,4 +172,64 @@ func TestThePasswordOfBackupsGoesOnlyByItsName(t *testing.T) {
 	if s.reveal() != "" {
 		t.Error("the secret stays although it was named")
 	}
+}
+
+func TestADeployAsksBeforeItGivesADeletedSecretOtherValues(t *testing.T) {
+	s := newShop(t)
+	s.bob.write(confirmedDeletion(shopApp, shopSecret))
+
+	defaults := object("Secret shop/db", "values: {password: postgres}")
+	s.bob.wantQuestion(s.request(defaults, shopSpecs[1]), shopSecret)
+	s.bob.apply(defaults) // as `peer secret set` does
+}
+
+func TestTheVolumeOfAnImageComesBackWithItsOwner(t *testing.T) {
+	m, kept := newMachine(t), volume.Key("shop", "db-image-volumes")
+	app := workload("Pod shop/db", "args: [x]", "restart: always")
+	m.admin.apply(app)
+	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{
+		{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: keyTo(kept), Fields: volume.NewImplicit(shopApp.String(), "m1")},
+	}})
+	before := m.known(t.Context(), kept).Live
+
+	m.admin.write(confirmedDeletion(shopApp, kept))
+	m.admin.wantQuestion(m.request(app), kept)
+
+	_, err := m.admin.Rollback(t.Context(), &apiv1.RollbackRequest{Key: keyTo(shopApp)})
+	must(t, err)
+	m.rest()
+	if after := m.known(t.Context(), kept).Live; before == nil || after == nil || !after.Implicit() {
+		t.Errorf("the volume was %v, and is %v", before, after)
+	}
+}
+
+func TestAMemberGetsNoValueOfADeletedSecret(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(shopSpecs[0])
+	member := access.Caller{Kind: access.Member}
+	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) { member.Machine, _ = c.IDOf("m1") }))
+
+	refs := m.vault.List()[shopSecret]
+	wantValues := func(caller access.Caller, want int) {
+		t.Helper()
+		got, err := m.calledBy(caller).ExportSecret(t.Context(), &apiv1.ExportSecretRequest{Key: keyTo(shopSecret), Refs: refs})
+		if err != nil || len(got.GetSalted()) != want {
+			t.Errorf("%v got %d values, want %d: %v", caller.Kind, len(got.GetSalted()), want, err)
+		}
+	}
+
+	wantValues(member, 1)
+	m.admin.write(confirmedDeletion(shopSecret))
+	wantValues(member, 0)
+	wantValues(access.Caller{Kind: access.Manager, Machine: member.Machine}, 1)
+}
+
+func TestAChangeSetIsUndoneAlthoughAnObjectOfItIsGone(t *testing.T) {
+	s := newShop(t)
+	leaving := api.Key{Kind: "Config", Namespace: "shop", Name: "leaving"}
+	set := s.bob.write(s.request(object("Secret shop/db", "values: {password: other}"), object("Config shop/leaving", "values: {a: b}")))
+	s.bob.write(confirmedDeletion(leaving))
+
+	s.rollBack(&apiv1.RollbackRequest{ChangeSet: set.GetChangeSet()})
+	s.wantIntact()
 }

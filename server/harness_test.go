@@ -110,12 +110,14 @@ func (m *machine) user(name string, roles ...identity.Role) user {
 }
 
 func (m *machine) as(who identity.User) user {
+	return m.calledBy(access.Caller{Kind: access.User, User: who, Users: &identity.Users{}})
+}
+
+func (m *machine) calledBy(caller access.Caller) user {
 	gate := access.Gate{
-		Identify: func(context.Context) (access.Caller, error) {
-			return access.Caller{Kind: access.User, User: who, Users: &identity.Users{}}, nil
-		},
-		Refuse:  func(err error) error { return connect.NewError(connect.CodePermissionDenied, err) },
-		Journal: access.NewJournal(slog.New(slog.DiscardHandler), time.Now),
+		Identify: func(context.Context) (access.Caller, error) { return caller, nil },
+		Refuse:   func(err error) error { return connect.NewError(connect.CodePermissionDenied, err) },
+		Journal:  access.NewJournal(slog.New(slog.DiscardHandler), time.Now),
 	}
 	mux := http.NewServeMux()
 	mux.Handle(apiv1connect.NewStarlingHandler(m.server, connect.WithInterceptors(gate)))

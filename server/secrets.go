@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -20,20 +21,30 @@ func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 }
 
 // ExportSecret sends the values of a secret that this machine has to another machine. A member gets only those of the namespaces
-// that allow it.
+// that allow it, and none of a deleted secret: the Namespace that ruled the member out may have gone with it, as that of a fork does.
 func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretRequest) (*apiv1.ExportSecretResponse, error) {
 	if len(req.GetRefs()) > vault.MaxAsked {
 		return nil, wire.Error(api.Errorf(api.Unauthorized, "a machine can fetch at most %d values at once", vault.MaxAsked))
 	}
+
+	key, wanted := wire.KeyOf(req.GetKey()), req.GetRefs()
 	if caller := access.CallerOf(ctx); caller.Kind != access.Manager {
-		if err := s.cfg.Vault.MayShare(ctx, wire.KeyOf(req.GetKey()), caller.Machine); err != nil {
+		if err := s.cfg.Vault.MayShare(ctx, key, caller.Machine); err != nil {
 			return nil, wire.Error(err)
 		}
+		refs, err := s.cfg.Vault.Refs(ctx, key)
+		if err != nil {
+			return nil, wire.Error(err)
+		}
+		wanted = slices.DeleteFunc(wanted, func(ref string) bool {
+			_, isDeleted := refs.Deleted[ref]
+			return isDeleted
+		})
 	}
 
 	out, room := &apiv1.ExportSecretResponse{}, vault.MaxAnswer
-	for _, ref := range req.GetRefs() {
-		if item, ok := s.cfg.Vault.Get(wire.KeyOf(req.GetKey()), ref); ok {
+	for _, ref := range wanted {
+		if item, ok := s.cfg.Vault.Get(key, ref); ok {
 			out.Salted = append(out.Salted, item.Salted)
 			if room -= len(item.Salted); room < 0 {
 				break // the machine asks again for the others

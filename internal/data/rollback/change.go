@@ -36,7 +36,16 @@ func OfSet(c *peer.Core, set string, only []api.Key) (Change, *api.Error) {
 	if len(only) == 0 {
 		change.Undoes = set
 	}
-	return change.with(edits)
+
+	var needed []peer.Edit
+	for _, e := range edits {
+		if e.Deletes() && !ChangesSpec(c, e) {
+			change.Warnings = append(change.Warnings, e.Key.String()+" is deleted already")
+			continue
+		}
+		needed = append(needed, e)
+	}
+	return change.with(needed)
 }
 
 // OfObject returns the change that restores a revision of an object. If to is empty, that is the previous one.
@@ -50,7 +59,17 @@ func OfObject(c *peer.Core, key api.Key, o *crdt.Object, to string) (Change, *ap
 	if to == "" {
 		change.Warnings = restOfChangeSet(c, key, o)
 	}
-	return change.with([]peer.Edit{edit})
+
+	edits := []peer.Edit{edit}
+	for _, kept := range peer.KeptImageVolumes(c, key) { // like the volumes that its spec declares
+		d, _ := peer.KeptDeletion(c, kept)
+		revival, fault := To(kept, d.Object, d.Object.Heads())
+		if fault != nil {
+			return Change{}, fault
+		}
+		edits = append(edits, revival)
+	}
+	return change.with(edits)
 }
 
 // with completes a change. It fails if none of the edits may be written.

@@ -20,19 +20,27 @@ func (s Set) beginnings(c *peer.Core, e peer.Edit) (list []string) {
 		return nil
 	}
 
-	for _, key := range emptyVolumes(c, e) {
+	for _, key := range append(emptyVolumes(c, e), peer.KeptImageVolumes(c, e.Key)...) {
 		if d, isKept := peer.KeptDeletion(c, key); isKept && !api.Fields(d.Object.Values()).Bool(volume.FieldDisposable) {
 			const format = "%s was deleted, and will begin empty; to get its data back, first run `peer rollback %[1]s`"
 			list = append(list, fmt.Sprintf(format, key))
 		}
 	}
-	if secret.Is(e.Key) && s.generates(e) {
-		if _, isKept := peer.KeptDeletion(c, e.Key); isKept {
-			const format = "%s was deleted, and will get new random values; to get the old ones back, first run `peer rollback %[1]s`"
+	if secret.Is(e.Key) {
+		if _, isKept := peer.KeptDeletion(c, e.Key); isKept && (s.generates(e) || s.deploys(c)) {
+			const format = "%s was deleted, and will get new values; to get the old ones back, first run `peer rollback %[1]s`"
 			list = append(list, fmt.Sprintf(format, e.Key))
 		}
 	}
 	return list
+}
+
+// deploys reports whether a change set applies a workload. The values of its secrets may then be a file's defaults, or random values
+// that the client has made.
+func (s Set) deploys(c *peer.Core) bool {
+	return slices.ContainsFunc(s.Edits, func(e peer.Edit) bool {
+		return e.Kind == peer.EditApply && c.Catalog().Table(e.Key.Kind).IsWorkload()
+	})
 }
 
 // emptyVolumes returns the volumes that an edit creates without data, unless they exist.
