@@ -142,7 +142,8 @@ func objectsOfCompose(ctx context.Context, c *command.Parts, from sources, proje
 		return nil, err
 	}
 	if withData { // also after a deletion without it, so the workloads of the files count as owners
-		return append(keys, project.Keys()...), nil
+		variables := secret.Key(project.Namespace, secret.Variables) // the files need it only while its values are set
+		return slices.Concat(keys, project.Keys(), []api.Key{variables}), nil
 	}
 
 	if len(keys) == 1 && compose.IsInventory(keys[0]) {
