@@ -29,7 +29,7 @@ func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (cl
 	clauses = append(clauses, commandOf(pods[0])...)
 	if fields.PodSpec(spec).Volumes().Len() > 0 && len(pods) > 1 {
 		clauses = append(clauses, fmt.Sprintf("each of its %d pods has volumes of its own, so they share no data", len(pods)))
-	} else if !HasVolumes(spec) {
+	} else if _, hasImageVolume := imageVolumeOf(pods[0], s.Cluster); !hasImageVolume && !HasVolumes(spec) {
 		clauses = append(clauses, "it has no volume")
 	}
 
