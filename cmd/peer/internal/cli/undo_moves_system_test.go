@@ -13,8 +13,8 @@ import (
 	"starling.dev/starling/client"
 )
 
-// operatorMoves has what an operator tries, by the call that does the harm. A move is a command line, or one of [rawRequests]. Its
-// words in capitals are chosen at random, by [operator.expand].
+// operatorMoves has what an operator tries, by the call that does the harm. A move is a command line, or one of [rawRequests], or
+// several that do harm only together. Its words in capitals are chosen at random, by [operator.expand].
 var operatorMoves = map[string][]string{
 	"Apply": {
 		"delete project/shop", "delete project/shop --with-data --yes", "delete project/shop --with-data --yes --now",
@@ -26,6 +26,8 @@ var operatorMoves = map[string][]string{
 		"secret generate SECRET NAME --yes", "stop deployment/shop/db", "start deployment/shop/db", "scale deployment/shop/db 0 --yes",
 		"scale deployment/shop/db 1 --yes", "volume recover VOLUME empty", "volume recover DATA", "volume cancel VOLUME",
 		"volume backup volume/shop/uploads", "patch VOLUME", "patch SECRET",
+		"apply -f STINGY --snapshot --yes; volume backup volume/shop/uploads", "delete project/shop --with-data --yes; apply -f COMPOSE --yes",
+		"delete project/shop; delete VOLUME --yes; delete SECRET --yes; delete SECRET --yes --now",
 	},
 	"Rollback": {
 		"rollback SET", "rollback SECRET", "rollback VOLUME", "rollback deployment/shop/db --to 1", "rollback project/shop",
@@ -35,7 +37,7 @@ var operatorMoves = map[string][]string{
 	"FailRevision":     {"fail SET"},
 	"Update":           {"update-call"},
 	"Fork":             {"fork-call shop copy", "fork-call copy shop", "lift-call copy", "delete project/copy --with-data"},
-	"Backups":          {"volume restore volume/shop/uploads", "volume restore volume/shop/uploads --as old"},
+	"Backups":          {"volume backup volume/shop/uploads; volume verify volume/shop/uploads", "volume restore volume/shop/uploads", "volume restore volume/shop/uploads --as old"},
 	"DuplicateData":    {"volume recover DATA --as look"},
 	"DiscardData":      {"volume discard DATA --yes", "volume discard DATA --yes --now"},
 }
@@ -114,10 +116,16 @@ var rawRequests = map[string]func(context.Context, operator, []string) error{
 
 // try makes a move. It may be refused, and the operator doesn't wait for one that is stuck.
 func (o operator) try(move string) {
+	for line := range strings.SplitSeq(move, "; ") {
+		o.tryLine(line)
+	}
+}
+
+func (o operator) tryLine(line string) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), operatorsPatience)
 	defer cancel()
 
-	args := o.expand(move)
+	args := o.expand(line)
 	var result string
 	if request, isRaw := rawRequests[args[0]]; isRaw {
 		result = fmt.Sprint(request(ctx, o, args[1:]))
