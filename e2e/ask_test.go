@@ -257,12 +257,13 @@ func (c *cluster) remove(t testing.TB, keys ...string) {
 	})
 }
 
-// delete deletes those of the objects that exist, and waits until they are gone.
+// delete deletes those of the objects that exist, and waits until they are gone. It erases their data, so a later test can use the names.
 func (c *cluster) delete(ctx context.Context, keys ...api.Key) error {
 	var going []string
 	for _, k := range keys {
 		_, err := c.lab.Client(1).Apply(ctx, &apiv1.ApplyRequest{
 			Edits: []*apiv1.Edit{{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: client.KeyTo(k)}}, Author: "tidy",
+			Confirmed: true, Now: true,
 		})
 		if client.Is(err, api.NotFound) {
 			continue

@@ -62,7 +62,7 @@ func (c *cluster) guest(t *testing.T) *guest {
 			c.must(t, 1, "machine", "remove", g.name)
 			c.awaitMachines(t, machines)
 		}
-		if a := g.run(t, g.with("leave", "--purge")...); a.code != 0 {
+		if a := g.run(t, g.with("leave", "--purge", "--yes")...); a.code != 0 {
 			t.Errorf("remove the guest: %v", a)
 		}
 		if err := os.RemoveAll(dir); err != nil {

@@ -34,7 +34,7 @@ func newShipper(t *testing.T) shipper {
 	check(t, os.CopyFS(dir, os.DirFS("testdata/ship")))
 	t.Cleanup(func() {
 		for _, project := range []string{"staging", "shop"} {
-			c.ask(t, 1, "", "delete", "project/"+project, "--with-data")
+			c.ask(t, 1, "", "delete", "project/"+project, "--with-data", "--yes", "--now")
 			until(t, project+" is empty", func() bool { return c.must(t, 1, "get", "-n", project, "-o", "name") == "" })
 		}
 	})

@@ -204,7 +204,7 @@ func operatorWorks(t *testing.T, alice, bob *laptop) {
 	bob.works(t, "", "secret generate shop/db password")
 	bob.works(t, "", "secret reveal shop/db password")
 	bob.works(t, strings.Repeat("x", secret.MaxValue), "secret set shop/large file")
-	bob.works(t, "", "delete secret/shop/large")
+	bob.works(t, "", "delete secret/shop/large --yes")
 
 	refuses(t, bob.run(t, "", "--author alice restart pod/shop/web"), "--author")
 	says(t, bob.c.apply(t, 1, "alice", shopPod("web", "args: [y]")).out, "changed")

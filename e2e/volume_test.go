@@ -110,7 +110,7 @@ func TestDatabasesKeepTheirRows(t *testing.T) {
 	c.must(t, 1, "upgrade", releaseOf(t, key, "next", readFile(t, next)), "--check=1s")
 	check("an upgrade")
 
-	c.must(t, 1, "delete", "deployment/pg", "volume/pg-0-data", "deployment/redis")
+	c.must(t, 1, "delete", "deployment/pg", "volume/pg-0-data", "deployment/redis", "--yes")
 	c.awaitGone(t, 1, "volume/pg-0-data")
 	c.data(t, 1, "pg-0-data", "deleted")
 	says(t, c.must(t, 1, "volume", "ls", "--deleted"), "volume/pg-0-data")
@@ -197,7 +197,7 @@ func TestFailover(t *testing.T) {
 func TestVolumeSize(t *testing.T) {
 	c := need(t)
 	c.apply(t, 1, "alice", keeper("small", "size: 10Mi"))
-	defer c.must(t, 1, "delete", "small", "volume/small-data")
+	defer c.must(t, 1, "delete", "small", "volume/small-data", "--yes", "--now")
 	pid := c.awaitReady(t, 1, "small").number("containers.app.pid")
 	write := func(size int) error {
 		return os.WriteFile(fmt.Sprintf("/proc/%d/root/data/file", pid), make([]byte, size<<20), 0o600)
@@ -220,7 +220,7 @@ func TestVolumeSize(t *testing.T) {
 func TestVolumeBackup(t *testing.T) {
 	c, target := need(t), filepath.Join(t.TempDir(), "backups")
 	applied := c.apply(t, 1, "alice", postgres.spec(`size: 200Mi, backup: {to: `+target+`, secret: pg-backup, schedule: "0 3 1 1 *", keep: {daily: 7}}`))
-	defer c.must(t, 1, "delete", "deployment/pg", "volume/pg-0-data", "secret/pg-backup")
+	defer c.must(t, 1, "delete", "deployment/pg", "volume/pg-0-data", "secret/pg-backup", "--yes", "--now")
 	password := strings.TrimSpace(c.must(t, 1, "secret", "reveal", "pg-backup", "password"))
 	says(t, applied.String(), password, "outside of the cluster")
 	pg := c.writer(t, postgres, 1)
@@ -235,7 +235,7 @@ func TestVolumeBackup(t *testing.T) {
 	says(t, c.must(t, 3, "volume", "verify", "pg-0-data"), "intact")
 	refuses(t, c.ask(t, 3, "", "volume", "restore", "pg-0-data", "--at=2001-01-01"), "no such backup")
 	c.must(t, 3, "volume", "restore", "pg-0-data", "--as=before")
-	defer c.must(t, 1, "delete", "volume/before")
+	defer c.must(t, 1, "delete", "volume/before", "--yes", "--now")
 	readFile(t, c.data(t, 1, "before", "home").GetDir()+"/pg/PG_VERSION")
 	pg.keepsAll(t, "a backup")
 	c.must(t, 1, "volume", "restore", "pg-0-data")
@@ -248,7 +248,8 @@ func TestVolumeBackup(t *testing.T) {
 	}
 	aside, home := c.data(t, 1, "pg-0-data", "set aside"), c.data(t, 1, "pg-0-data", "home")
 	refuses(t, c.ask(t, 1, "", "volume", "discard", "pg-0-data", home.GetMachine()+"/"+home.GetName()), "set aside")
-	c.must(t, 1, "volume", "discard", "pg-0-data", aside.GetMachine()+"/"+aside.GetName())
+	c.must(t, 1, "volume", "discard", "pg-0-data", aside.GetMachine()+"/"+aside.GetName(), "--yes")
+	c.data(t, 1, "pg-0-data", "discarded")
 	t.Setenv("RESTIC_PASSWORD", password)
 	says(t, finish(t, exec.Command("restic", "--no-cache", "-r", target+"/default.pg-0-data", "dump", "latest", "/data/pg/pg_hba.conf")).String(), "host all all all trust")
 
