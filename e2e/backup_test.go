@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,10 +25,10 @@ func (c *cluster) identity(t *testing.T, n int) (string, *apiv1.HistoryResponse)
 	return got.GetCluster(), history
 }
 
-// restore runs `peer restore` in the network of the first machine, where the old machines' addresses are the lab's.
+// restore runs `peer restore` without a network, since it calls the old machines' addresses.
 func (c *cluster) restore(t *testing.T, args ...string) answer {
 	t.Helper()
-	return c.program(t, "", append([]string{"lab", "exec", "--name", labName, "1", "--", c.peer, "restore"}, args...)...)
+	return finish(t, exec.CommandContext(t.Context(), "unshare", append([]string{"--net", c.peer, "restore"}, args...)...))
 }
 
 // A backup from a machine without the root key restores the cluster on empty disks, with its identity and history.
@@ -57,10 +58,9 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	says(t, old.must(t, 2, "backup", file), id)
 	old.hides(t, allSecrets()...)
 
-	early := t.TempDir()
-	refused := old.restore(t, file, "--data", early)
-	says(t, refused.String(), "exit code 4", "machine m1 still answers", "machine m2 still answers", "machine m3 still answers", "--yes")
-	says(t, old.restore(t, file, "--data", early, "--yes").String(), "exit code 0", "restored the cluster")
+	beside := []string{"lab", "exec", "--name", labName, "1", "--", old.peer, "restore", file, "--data", t.TempDir()}
+	says(t, old.program(t, "", beside...).String(), "exit code 4", "m1 still answers", "m2 still answers", "m3 still answers", "--yes")
+	says(t, old.program(t, "", append(beside, "--yes")...).String(), "exit code 0", "restored the cluster")
 
 	c, dir := newLab(t, built.peer, 3) // removes the old lab
 	data := filepath.Join(dir, "1/data")
