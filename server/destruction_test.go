@@ -233,3 +233,20 @@ func TestAChangeSetIsUndoneAlthoughAnObjectOfItIsGone(t *testing.T) {
 	s.rollBack(&apiv1.RollbackRequest{ChangeSet: set.GetChangeSet()})
 	s.wantIntact()
 }
+
+func TestARollbackWithDataFindsADiscardedSnapshot(t *testing.T) {
+	s := newShop(t)
+	update := s.request(strings.Replace(shopSpecs[1], "mounts:", "args: [new], mounts:", 1))
+	update.Snapshot = true
+	set := s.bob.write(update).GetChangeSet()
+
+	discard := &apiv1.DiscardDataRequest{Key: keyTo(shopData), Machine: "m1", Name: s.snapshots()[0], Confirmed: true}
+	_, err := s.bob.DiscardData(t.Context(), discard)
+	must(t, err)
+	must(t, os.Remove(filepath.Join(s.home(), "order")))
+
+	_, err = s.bob.RollbackWithData(t.Context(), &apiv1.RollbackWithDataRequest{Rollback: &apiv1.RollbackRequest{ChangeSet: set}})
+	must(t, err)
+	s.rest()
+	s.wantIntact()
+}

@@ -206,6 +206,8 @@ type Item struct {
 	record.Data
 	Dir        string
 	Used, Size int64 // bytes
+	// Source is the value of [record.Data.From], which the role of discarded data does not tell.
+	Source string
 	Progress
 }
 
@@ -256,6 +258,7 @@ func (n *volumeDir) item(key api.Key, d *record.Data, known Known) Item {
 	if item.Role == record.Aside && d.Time.IsZero() {
 		item.Time = d.Written
 	}
+	item.Source = item.From()
 	if d.Discarded {
 		item.Role = record.Discarded
 	}

@@ -106,7 +106,8 @@ func Fields(at string) []api.Field {
 				"Only workloads of the volume's namespace count."},
 		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3", Since: features.Data,
 			Doc: "How many snapshots a machine keeps; 1 to 100. Those of automatic updates count separately. They don't count against " +
-				"size, and stay behind when the volume moves."},
+				"size, and stay behind when the volume moves. One that is too many or too old is listed as discarded for another 24h, " +
+				"as long as the disk can spare four times the space of all such snapshots."},
 		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h", Since: features.Data,
 			Doc: "How long a snapshot is kept; at least 1h. Time during which its machine's peer does not run is not counted."},
 		{Path: at + ".backup.to", Type: api.TypeString,
@@ -133,7 +134,8 @@ func Groups(at string) []api.Group {
 			"The field snapshot does not turn them on or off."},
 		{Path: at + ".backup", Doc: "Encrypted backups, which restic makes. After each, 2 % of the repository are read back. One that " +
 			"lacks an unreadable file is saved, but counts as failed. A restore fills the holes of sparse files."},
-		{Path: at + ".backup.keep", Doc: "Which backups are kept beside those of the last 24 hours: " + strings.Join(periods, ", ") + ". By default, all."},
+		{Path: at + ".backup.keep", Doc: "Which backups are kept beside those of the last 24 hours: " + strings.Join(periods, ", ") +
+			". By default, all. For 24 hours after a change, none is deleted."},
 		{Path: at + ".backup.keep.*", Key: api.KeyName},
 	}
 }

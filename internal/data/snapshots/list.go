@@ -16,7 +16,7 @@ import (
 func ChangeSetAfter(points []rollback.Point, machine string, i volumes.Item) string {
 	for _, p := range slices.Backward(points) {
 		for _, s := range p.Snapshots {
-			if s.Volume == i.Key && s.Machine == machine && s.From == i.From() {
+			if s.Volume == i.Key && s.Machine == machine && s.From == i.Source {
 				return p.Set
 			}
 		}

@@ -108,7 +108,7 @@ func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv
 			return nil, api.Errorf(api.MachineUnreachable, "the snapshot of %s is on %s, which can't be reached; nothing was changed",
 				s.Volume, s.Machine)
 		default:
-			return nil, api.Errorf(api.NotFound, "%s no longer has the data of %s from before change set %s: it has expired, was discarded, "+
+			return nil, api.Errorf(api.NotFound, "%s no longer has the data of %s from before change set %s: it has expired, was erased, "+
 				"or was restored already. Nothing was changed; `peer volume ls` lists the data that is left", s.Machine, s.Volume, p.Set)
 		}
 	}
