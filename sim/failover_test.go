@@ -290,7 +290,9 @@ func TestNoThawAfterTheVotersHaveForgottenAnotherHolder(t *testing.T) {
 	mend()
 	asleep = false
 	s.await("the holder has the lease again", func() bool { return s.holder.host.leases[id].Held })
-	s.runFor(time.Second)
+	s.runFor(5 * time.Second) // the checker fails a thaw, and a new start with the old fencing number
+	s.hooks.send = nil
+	s.runFor(time.Minute)
 	if s.violation != nil || len(s.hosts()) > 0 {
 		t.Errorf("the pod runs on %v: %v", s.podMachines(), s.violation)
 	}

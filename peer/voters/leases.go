@@ -226,10 +226,12 @@ func (l *Leases) next(s *lease, present []byte, told expiry, began time.Duration
 	}
 
 	next := grant{Holder: l.voting.self, Fence: g.Fence, Renewal: g.Renewal + 1, Length: l.length(s, g, began), BootID: l.voting.bootID}
-	if g.Holder != l.voting.self { // a new number after each reboot would start the containers of finished pods again
+	next.Tenure = l.tenure(g)
+	mayHaveHadSuccessor := s.lapsed && g.Tenure>>32 != l.voting.set.Epoch // see tenure
+	// A new number after each reboot would start the containers of finished pods again.
+	if g.Holder != l.voting.self || mayHaveHadSuccessor {
 		next.Fence = l.fence(g.Fence)
 	}
-	next.Tenure = l.tenure(g)
 	return next.encode(), nil
 }
 
