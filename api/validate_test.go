@@ -58,7 +58,8 @@ func TestValidateMerges(t *testing.T) {
 		{"a field of a later version", "spec.futures: unknown field; the fields are containers, require, spread, apart, dependsOn, " +
 			"whenStarted, bindsTo, restart, maxRestarts, " +
 			"stop, onLoss, grace, network, runtime, " +
-			"labels, host, sysctls, hostname, machineNames, extraHosts, exclude, access, sleep, oneOff, oneOffPins, volumes",
+			"labels, host, sysctls, hostname, machineNames, extraHosts, disposable, exclude, access, sleep, oneOff, oneOffPins, " +
+			"updated, volumes",
 			with(base, "spec.futures", "1")},
 		{"a path spelled in two ways", `spec.labels."a": write this path as spec.labels.a`,
 			with(base, `spec.labels."a"`, api.Str("x"))},

@@ -15,7 +15,6 @@ import (
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes"
 	"starling.dev/starling/volumes/record"
@@ -125,7 +124,8 @@ func (s *Server) discardData(ctx context.Context, req *apiv1.DiscardDataRequest)
 // DuplicateData copies data that no pod writes to, for another volume.
 func (s *Server) DuplicateData(ctx context.Context, req *apiv1.DuplicateDataRequest) (*apiv1.DuplicateDataResponse, error) {
 	key := wire.KeyOf(req.GetKey())
-	into := volume.Key(key.Namespace, req.GetInto())
+	into := key
+	into.Name = req.GetInto()
 	if err := s.checkReach(ctx, req.GetKey(), wire.KeyTo(into)); err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/pod"
@@ -141,9 +140,7 @@ func TestWhatBeginsAndEndsRuns(t *testing.T) {
 }
 
 func TestTheStructsAgreeWithTheTable(t *testing.T) {
-	unlisted := digests.Path(loop) // as in a deployment
-	err := errors.Join(codec.Check[reads](table), codec.Check[status](table, unlisted), codec.CheckOwned[status](table, loop))
-	if err != nil {
+	if err := errors.Join(codec.Check[reads](table), codec.Check[status](table), codec.CheckOwned[status](table, loop)); err != nil {
 		t.Error(err)
 	}
 }

@@ -16,10 +16,13 @@ func Undo(key api.Key, o *crdt.Object, rev crdt.Rev) (peer.Edit, *api.Error) {
 		return peer.Edit{Kind: peer.EditDelete, Key: key}, nil
 	}
 	edit, fault := To(key, o, rev.Parents)
-	if fault != nil {
+	switch {
+	case fault != nil:
 		return edit, fault
+	case endsPercentage(rev):
+		return beforeCanary(edit, o, rev), nil
 	}
-	return asBefore(edit, o, rev), nil
+	return asServed(edit, o), nil
 }
 
 // To returns the edit that gives an object the spec of some revisions.

@@ -27,9 +27,6 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 	if life <= 0 {
 		life = time.Hour
 	}
-	if err := r.Read(ctx, func(c *peer.Core) *api.Error { return features.CheckFloor(c.Cluster(nil)) }); err != nil {
-		return nil, err
-	}
 	addresses, err := r.Addresses(ctx)
 	if err != nil {
 		return nil, wire.Error(err)
@@ -37,6 +34,9 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 	call, err := r.callAddress(req.GetCall())
 	if err != nil {
 		return nil, wire.Error(err)
+	}
+	if err := r.Read(ctx, func(c *peer.Core) *api.Error { return features.CheckFloor(c.Cluster(nil)) }); err != nil {
+		return nil, err
 	}
 	record := audit.Record{Action: "invite", Detail: req.GetNote()}
 	if call != "" {

@@ -41,13 +41,10 @@ const acceptHelp = acceptShort + `.
 
 It deletes nothing, and works without the old machine. The data that has those writes stays there until you discard it.`
 
-// VolumeCommand returns `peer volume`.
-func VolumeCommand(c *command.Parts) *cobra.Command {
-	cmd := command.Group(&cobra.Command{
-		Use: "volume", Short: "Move, back up and restore the data of pods", Long: volumeHelp,
-	})
-	var output, at, as string
-	var plan, deleted bool
+// listCommand returns `peer volume ls`.
+func listCommand(c *command.Parts) *cobra.Command {
+	var output string
+	var deleted bool
 	list := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"},
 		Short:   "List the data on all machines: homes, copies, snapshots, and data that was set aside",
@@ -67,7 +64,18 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 	}
 	list.Flags().BoolVar(&deleted, "deleted", false, "only the data of deleted volumes, which a rollback brings back")
 	c.Term.TableFlag(list, &output)
-	cmd.AddCommand(list, removeCommand(c, "Volume", "Delete a volume; its data is kept for another 24 hours", "  peer volume rm db-0-data"))
+	return list
+}
+
+// VolumeCommand returns `peer volume`.
+func VolumeCommand(c *command.Parts) *cobra.Command {
+	cmd := command.Group(&cobra.Command{
+		Use: "volume", Short: "Move, back up and restore the data of pods", Long: volumeHelp,
+	})
+	var at, as string
+	var plan bool
+	cmd.AddCommand(listCommand(c))
+	cmd.AddCommand(removeCommand(c, "Volume", "Delete a volume; its data is kept for another 24 hours", "  peer volume rm db-0-data"))
 	add := func(use, short, example string, do volumeAction) *cobra.Command {
 		sub := &cobra.Command{Use: use, Short: short, Example: "  peer volume " + example, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") {
