@@ -35,11 +35,16 @@ func (c *cluster) checkReleasedProject(t *testing.T) {
 	c.checkFiles(t, map[string]string{"preview/wiki:/pages/note": note})
 	says(t, c.must(t, 1, "get", "namespace/preview", "-o", "yaml"), "fork:", "wiki")
 
+	before := c.processOfWiki(t)
 	c.must(t, 1, "deploy", "-f", frozen+"/sample/wiki/compose.yaml") // without the file of variables
+	if after := c.processOfWiki(t); after != before {
+		t.Errorf("the deploy has replaced process %d with %d", before, after)
+	}
+	says(t, c.environmentOfWiki(t), "TITLE=second\x00")
 	says(t, c.environmentOfWiki(t), "DATABASE_URL=postgres://wiki:frozen-wiki-password@db/wiki\x00")
 	says(t, c.environmentOfWiki(t), "DB_PASSWORD=frozen-wiki-password\x00")
 
-	says(t, c.must(t, 1, "history", "project/wiki"), "the first title", "the second title")
+	says(t, c.must(t, 1, "history", "project/wiki"), "the second title", "the first title")
 	c.must(t, 1, "rollback", "project/wiki", "--to", "1")
 	says(t, c.environmentOfWiki(t), "TITLE=first\x00")
 }
@@ -47,10 +52,14 @@ func (c *cluster) checkReleasedProject(t *testing.T) {
 // environmentOfWiki returns the variables of the running program, each followed by a zero byte.
 func (c *cluster) environmentOfWiki(t *testing.T) string {
 	t.Helper()
+	return string(readFile(t, fmt.Sprintf("/proc/%d/environ", c.processOfWiki(t))))
+}
+
+func (c *cluster) processOfWiki(t *testing.T) int64 {
+	t.Helper()
 	c.awaitReady(t, 1, "deployment/wiki/wiki")
 	pod := strings.TrimSpace(c.must(t, 1, "get", "pods", "-n", "wiki", "-o", "name"))
-	pid := c.awaitReady(t, 1, pod).number("containers.app.pid")
-	return string(readFile(t, fmt.Sprintf("/proc/%d/environ", pid)))
+	return c.awaitReady(t, 1, pod).number("containers.app.pid")
 }
 
 // replicatedPair has a volume for each of two replicas.
