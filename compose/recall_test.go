@@ -90,18 +90,25 @@ func withValue(written string) string {
 	return `services: {a: {image: a, environment: {V: "` + written + `"}}}`
 }
 
-func TestWhichValueAVariableHas(t *testing.T) {
-	type step struct {
-		from       checkout
-		want, note string
-	}
-	ci, shell := checkout{}, func(text string) checkout { return checkout{shell: text} }
-	both := func(env, text string) checkout { return checkout{withEnv(env).files, text} }
+// step is an apply, with the value that it gives and a part of its notes.
+type step struct {
+	from       checkout
+	want, note string
+}
 
-	for name, c := range map[string]struct {
-		written string
-		steps   []step
-	}{
+// story is a value as a Compose file writes it, and some applies of that file.
+type story struct {
+	written string
+	steps   []step
+}
+
+var ci = checkout{}
+
+func shell(text string) checkout     { return checkout{shell: text} }
+func both(env, text string) checkout { return checkout{withEnv(env).files, text} }
+
+func TestWhichValueAVariableHas(t *testing.T) {
+	checkStories(t, map[string]story{
 		"a credential beats the default": {"${SECRET_KEY:-dev}", []step{
 			{shell("SECRET_KEY=hidden"), "hidden", ""}, {ci, "hidden", "SECRET_KEY is not set, and keeps"}, {withEnv("A=1"), "hidden", ""},
 		}},
@@ -138,6 +145,11 @@ func TestWhichValueAVariableHas(t *testing.T) {
 			{both("DSN=y", "DSN="), "hidden/y", "DSN changes"},
 		}},
 		"a stored value meets a demand": {"${A_KEY:?}", []step{{shell("A_KEY=hidden"), "hidden", ""}, {shell("A_KEY="), "hidden", ""}}},
+	})
+}
+
+func TestAValueThatIsBuiltFromSeveralFollowsEach(t *testing.T) {
+	checkStories(t, map[string]story{
 		"each part changes by itself": {"db://u:${WORD}@${HOST}", []step{
 			{withEnv("WORD=hidden\nHOST=one"), "db://u:hidden@one", ""}, {shell("HOST=two"), "db://u:hidden@two", "HOST changes"},
 			{shell("WORD=hidden-2"), "db://u:hidden-2@one", "HOST changes"},
@@ -150,7 +162,11 @@ func TestWhichValueAVariableHas(t *testing.T) {
 			{both("URL=db://u:${WORD}@one", "WORD=hidden"), "db://u:hidden@one", ""},
 			{both("URL=db://u:${WORD}@two", "WORD="), "db://u:hidden@two", ""},
 		}},
-	} {
+	})
+}
+
+func checkStories(t *testing.T, stories map[string]story) {
+	for name, c := range stories {
 		t.Run(name, func(t *testing.T) {
 			in := cluster{}
 			for i, s := range c.steps {
@@ -287,22 +303,22 @@ func TestTheVariablesOfIncludedProjectsSurviveTheirFiles(t *testing.T) {
 	service := func(name string) string {
 		return `services: {` + name + `: {image: a, environment: {V: "${PORT:-1}", W: "${DB_PASSWORD}"}}}`
 	}
-	ci := checkout{files: map[string]string{"one/compose.yaml": service("one"), "two/compose.yaml": service("two")}}
-	laptop := checkout{files: maps.Clone(ci.files)}
+	bare := checkout{files: map[string]string{"one/compose.yaml": service("one"), "two/compose.yaml": service("two")}}
+	laptop := checkout{files: maps.Clone(bare.files)}
 	laptop.files["one/.env"] = "PORT=81\nDB_PASSWORD=a-hidden-password"
 	laptop.files["two/.env"] = "PORT=81\nDB_PASSWORD=another-hidden-password"
 
 	c := cluster{}
 	c.mustDeploy(t, file, laptop)
 	want := fmt.Sprint(c)
-	c.mustDeploy(t, file, ci)
+	c.mustDeploy(t, file, bare)
 	if got := fmt.Sprint(c); got != want {
 		t.Errorf("an apply without their .env gives\n%s\nwant\n%s", got, want)
 	}
 
 	laptop.files["two/.env"] = "PORT=82"
 	c.mustDeploy(t, file, laptop)
-	if _, err := c.deploy(t, file, ci); err == nil || !strings.Contains(err.Error(), "PORT has its own value") {
+	if _, err := c.deploy(t, file, bare); err == nil || !strings.Contains(err.Error(), "PORT has its own value") {
 		t.Errorf("with two values, it gives %v, want a refusal", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/pod"
@@ -58,6 +59,8 @@ func contains(dir, name string) bool {
 }
 
 func (s *sharer) writes() bool { return slices.Contains(slices.Collect(maps.Values(s.paths)), true) }
+
+func (s *sharer) isJob() bool { return kinds.Catalog().Table(s.key.Kind).RunsToEnd }
 
 // sharesWith reports whether one of two workloads can see what the other writes.
 func (s *sharer) sharesWith(other *sharer) bool {
@@ -159,7 +162,7 @@ func (p *Project) placeGroup(ctx context.Context, c Store, group []*sharer) erro
 			continue
 		}
 		s.fields[fieldHostname] = api.Str(machine)
-		if s.key.Kind == "Deployment" { // so that a drain stops a reader too, instead of waiting for it to leave
+		if !s.isJob() { // so that a drain stops a reader too, instead of waiting for it to leave
 			s.fields["spec.onLoss"] = api.Str(pod.LossWait)
 		}
 	}
@@ -208,7 +211,7 @@ func (p *Project) chooseMachine(group []*sharer, machines []*apiv1.MachineInfo, 
 		switch {
 		case s.fields.Has(fieldHostname) && !s.isDormant:
 			fixed = append(fixed, s.fields.String(fieldHostname))
-		case s.writes() && s.key.Kind == "Deployment":
+		case s.writes() && !s.isJob():
 			fixed = append(fixed, s.hosts...)
 		case s.writes(): // the runs of a job may have been anywhere
 			ofWriters = append(ofWriters, s.hosts...)

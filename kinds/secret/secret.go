@@ -1,4 +1,3 @@
-// Package secret defines the kind Secret. Its objects hold only references. Package vault holds the values.
 package secret
 
 import (
