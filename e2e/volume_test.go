@@ -156,7 +156,7 @@ func TestFailover(t *testing.T) {
 		var waiting string
 		until(t, "why names the lease, or the failover has ended", func() bool {
 			waiting = c.ask(t, 1, "", "why", "volume/pg-0-data").String()
-			return strings.Contains(waiting, "holds the lease") || strings.Contains(waiting, "converged")
+			return strings.Contains(waiting, "holds the lease") || strings.Contains(waiting, "may have lost writes")
 		})
 		if strings.Contains(waiting, "reset-quorum") {
 			t.Errorf("the quorum is intact:\n%s", waiting)
@@ -256,7 +256,7 @@ func TestVolumeBackup(t *testing.T) {
 	withOldPassword := func() answer {
 		return finish(t, exec.Command("restic", "--no-cache", "--no-lock", "-r", target+"/default.pg-0-data", "snapshots"))
 	}
-	c.must(t, 1, "secret", "rotate", "pg-backup", "password")
+	says(t, c.ask(t, 1, "another-password", "secret", "set", "pg-backup", "password").String(), "exit code 0", "peer volume revoke")
 	c.awaitSaid(t, 1, "an earlier password still opens", "why", "volume/pg-0-data", "--details")
 	refuses(t, c.ask(t, 1, "", "volume", "revoke", "pg-0-data"), "add --yes")
 	says(t, withOldPassword().out, "snapshots")
