@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -131,8 +132,9 @@ func TestRollbackUndeletes(t *testing.T) {
 
 	c.must(t, 3, "rollback", "undead")
 	c.awaitReady(t, 2, "undead")
+	old["spec.updated.app"] = api.Str(helloImage + "@" + before.status("images.app"))
 	if d := differences(old, c.specOf(t, 2, "undead")); len(d) > 0 {
-		t.Errorf("it came back with another spec: %v", d)
+		t.Errorf("it came back with another spec, or without the digest that it ran: %v", d)
 	}
 }
 

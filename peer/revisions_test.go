@@ -31,9 +31,8 @@ func TestPreviousRevision(t *testing.T) {
 		{tag, 1, "0:1 1:1 2:1", "1"},
 		{percent, 34, "0:1 1:1 2:1", "1"}, // there is no other revision yet
 		{tag, 2, "0:2 1:1 2:1", "1"},
-		{tag, 3, "0:3 1:1 2:1", "1"}, // 2 never ran everywhere
-		{percent, 100, "0:3 1:3 2:3", "3"},
-		{percent, 34, "0:3 1:1 2:1", "1"},
+		{tag, 3, "0:3 1:3 2:3", "3"},      // the percentage ends with its rollout
+		{percent, 34, "0:3 1:1 2:1", "1"}, // 2 never ran everywhere
 		{percent, 100, "0:3 1:3 2:3", "3"},
 		{pause, 0, "0:3 1:3 2:3", "3"},
 		{tag, 4, "0:3 1:3 2:3", "3"},

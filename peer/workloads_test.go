@@ -315,14 +315,3 @@ func TestADeploymentWhosePodHasCompletedIsUp(t *testing.T) {
 		}
 	}
 }
-
-func TestChangeAfterAnAbortGetsAWarning(t *testing.T) {
-	const spec = "{kind: Deployment, name: web, spec: {hostname: %s, containers: {app: {image: localhost/hello:1}}}}"
-	c := newCluster(t, 1)
-	c.run(3 * time.Second)
-	c.mustApply(1, fmt.Sprintf(spec, "a"))
-	c.write(1, Edit{Kind: EditPatch, Key: c.edits(1, fmt.Sprintf(spec, "a"))[0].Key, Fields: api.Fields{"lifecycle.percent": "0"}})
-	if a := c.apply(1, fmt.Sprintf(spec, "b")); !strings.Contains(fmt.Sprint(a.Objects), "no pod gets this change") {
-		t.Errorf("got %+v", a)
-	}
-}

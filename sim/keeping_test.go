@@ -50,6 +50,21 @@ func (s scenario) undoLast(key api.Key) {
 	s.write(s.machines[0], edit)
 }
 
+// rollBackObject does what `peer rollback OBJECT` does.
+func (s scenario) rollBackObject(key api.Key) {
+	s.t.Helper()
+	core := s.machines[0].core
+	all := core.Incarnations(key)
+	change, fault := rollback.OfObject(core, key, all[len(all)-1], "")
+	if fault != nil {
+		s.t.Fatal(fault)
+	}
+	s.write(s.machines[0], change.Edits...)
+}
+
+// undoings are the ways to undo the last change of an object.
+var undoings = map[string]func(scenario, api.Key){"change set": scenario.undoLast, "object": scenario.rollBackObject}
+
 // wantRun runs the job web, and checks its build.
 func (f *following) wantRun(when string, build int) {
 	f.t.Helper()
@@ -139,34 +154,40 @@ func TestUndoingADeletionBringsBackTheRevisionThatServed(t *testing.T) {
 		"failed twice": {[]peer.Edit{imageEdit(specs.ImageCrash), imageEdit(specs.ImageMissing)}, "localhost/hello:1"},
 		"aborted":      {[]peer.Edit{imageEdit("localhost/hello:2"), abort}, "localhost/hello:1"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s := newScenario(t, 3, appWith(plain))
-			s.write(s.machines[0], patchOf(appKey, "spec.replicas", "2"))
-			for _, edit := range tt.edits {
-				s.write(s.machines[0], edit)
-				s.runFor(4 * time.Minute)
-			}
+		for way, undo := range undoings {
+			t.Run(name+"/"+way, func(t *testing.T) {
+				s := newScenario(t, 3, appWith(plain))
+				s.write(s.machines[0], patchOf(appKey, "spec.replicas", "2"))
+				for _, edit := range tt.edits {
+					s.write(s.machines[0], edit)
+					s.runFor(4 * time.Minute)
+				}
 
-			s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: appKey})
-			s.undoLast(appKey)
-			s.wantAllToRun(tt.want)
-			s.wantRevisions("1 1")
-		})
+				s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: appKey})
+				undo(s, appKey)
+				s.wantAllToRun(tt.want)
+				s.wantRevisions("1 1")
+			})
+		}
 	}
 }
 
 func TestAPercentageEndsWithItsRollout(t *testing.T) {
-	s := newScenario(t, 3, appWith("replicas: 2, "+plain))
-	s.write(s.machines[0], imageEdit("localhost/hello:2"))
-	s.write(s.machines[0], patchOf(appKey, deployment.FieldPercent, "0"))
-	s.write(s.machines[0], patchOf(appKey, "spec.replicas", "3"))
-	s.wantAllToRun("localhost/hello:1")
+	for way, undo := range undoings {
+		t.Run(way, func(t *testing.T) {
+			s := newScenario(t, 3, appWith("replicas: 2, "+plain))
+			s.write(s.machines[0], imageEdit("localhost/hello:2"))
+			s.write(s.machines[0], patchOf(appKey, deployment.FieldPercent, "0"))
+			s.write(s.machines[0], patchOf(appKey, "spec.replicas", "3"))
+			s.wantAllToRun("localhost/hello:1")
 
-	s.write(s.machines[0], imageEdit("localhost/hello:3"))
-	s.wantAllToRun("localhost/hello:3")
+			s.write(s.machines[0], imageEdit("localhost/hello:3"))
+			s.wantAllToRun("localhost/hello:3")
 
-	s.undoLast(appKey)
-	s.wantAllToRun("localhost/hello:1") // not the aborted one
+			undo(s, appKey)
+			s.wantAllToRun("localhost/hello:1") // not the aborted one
+		})
+	}
 }
 
 func TestRecentImagesOutlastAStopAndForADayADeletion(t *testing.T) {

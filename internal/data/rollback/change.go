@@ -96,7 +96,7 @@ func AsUndo(edits []peer.Edit) (rest []peer.Edit, warnings []string) {
 }
 
 // undoOne returns the edit that restores an earlier revision of the object, and the revision's name. If to is empty, it
-// restores the previous one.
+// restores the one that served before the last change.
 func undoOne(key api.Key, o *crdt.Object, to string) (peer.Edit, string, *api.Error) {
 	revs := o.Previous()
 	if to != "" {
@@ -108,8 +108,15 @@ func undoOne(key api.Key, o *crdt.Object, to string) (peer.Edit, string, *api.Er
 	if len(revs) == 0 {
 		return peer.Edit{}, "", api.Errorf(api.NotFound, "%s has no revision before %s", key, o.Current())
 	}
+
 	edit, fault := To(key, o, revs)
-	return edit, o.RevName(revs...), fault
+	if fault != nil || to != "" {
+		return edit, o.RevName(revs...), fault
+	}
+	if served := asBefore(edit, o, lastChange(o)); served.Restores != edit.Restores {
+		return served, fmt.Sprint(served.Restores), nil
+	}
+	return edit, o.RevName(revs...), nil
 }
 
 // restOfChangeSet warns of the configs and secrets that changed together with an object's last revision. A rollback of the

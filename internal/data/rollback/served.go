@@ -28,6 +28,24 @@ func restoring(key api.Key, o *crdt.Object, revision uint64, spec api.Fields) pe
 	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: spec, Restores: revision}
 }
 
+// asBefore changes the edit that undoes a change, if the pods ran another spec before it than the one that it replaced.
+func asBefore(e peer.Edit, o *crdt.Object, undone crdt.Rev) peer.Edit {
+	if endsPercentage(undone) {
+		return beforeCanary(e, o, undone)
+	}
+	return asServed(e, o)
+}
+
+// lastChange returns the change that a rollback of an object undoes by default: its deletion, or else its last revision.
+func lastChange(o *crdt.Object) crdt.Rev {
+	for _, rev := range slices.Backward(o.Revs()) {
+		if rev.Refused == "" && (rev.IsRev || rev.Deletes) {
+			return rev
+		}
+	}
+	return crdt.Rev{}
+}
+
 // asServed changes an edit that brings back the last spec of a deleted deployment, if its pods ran an earlier one. It leaves others alone.
 func asServed(e peer.Edit, o *crdt.Object) peer.Edit {
 	if !o.Deleted() || !rollsOut(e.Key) {

@@ -16,13 +16,10 @@ func Undo(key api.Key, o *crdt.Object, rev crdt.Rev) (peer.Edit, *api.Error) {
 		return peer.Edit{Kind: peer.EditDelete, Key: key}, nil
 	}
 	edit, fault := To(key, o, rev.Parents)
-	switch {
-	case fault != nil:
+	if fault != nil {
 		return edit, fault
-	case endsPercentage(rev):
-		return beforeCanary(edit, o, rev), nil
 	}
-	return asServed(edit, o), nil
+	return asBefore(edit, o, rev), nil
 }
 
 // To returns the edit that gives an object the spec of some revisions.

@@ -137,7 +137,7 @@ func dataRules() []Rule {
 		}},
 		{Of: "internal/data/rollback", Own: []string{
 			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
-			"peer/engine", "internal/spec/update",
+			"peer/engine", "peer/registry", "internal/spec/update",
 		}},
 		{Of: "internal/data/project", Own: []string{
 			"api", "crdt", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
@@ -146,7 +146,7 @@ func dataRules() []Rule {
 		{Of: "internal/data/updater", Own: []string{
 			"api", "api/v1", "crdt", "internal/auth/access", "internal/data/project", "internal/data/rollback", "internal/diagnose/finding",
 			"internal/machine/sources", "internal/spec/admit", "internal/spec/fork", "internal/spec/update", "internal/spec/wire",
-			"kinds/deployment", "kinds/pod", "kinds/schedule", "kinds/selector", "lifecycle", "peer", "volumes/record",
+			"kinds/deployment", "kinds/job", "kinds/pod", "kinds/schedule", "kinds/selector", "lifecycle", "peer", "volumes/record",
 		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
 		{Of: "internal/data/snapshots", Own: []string{

@@ -16,7 +16,8 @@ import (
 var changeSetName = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
 const rollbackHelp = "Restore an earlier spec as a new revision, for one object, a project, or all objects of a change set.\n" +
-	"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n" +
+	"To restore a deleted object, name it; it gets its last spec and images. Without --to, a deployment gets no revision that\n" +
+	"had failed before its deletion, or that a percentage had held back. `peer history` lists revisions and change sets.\n" +
 	"It prints which revision is back, and what that has changed.\n\n" +
 	"A project gets the specs, images and configs of its last earlier revision that has not failed, or of --to, and loses the\n" +
 	"objects that it did not have then, except in the namespace default. The command waits until the pods run. Secrets,\n" +
