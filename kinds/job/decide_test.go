@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/pod"
@@ -140,7 +141,9 @@ func TestWhatBeginsAndEndsRuns(t *testing.T) {
 }
 
 func TestTheStructsAgreeWithTheTable(t *testing.T) {
-	if err := errors.Join(codec.Check[reads](table), codec.Check[status](table), codec.CheckOwned[status](table, loop)); err != nil {
+	unlisted := digests.Path(loop) // as in a deployment
+	err := errors.Join(codec.Check[reads](table), codec.Check[status](table, unlisted), codec.CheckOwned[status](table, loop))
+	if err != nil {
 		t.Error(err)
 	}
 }
