@@ -158,6 +158,7 @@ func TestFailoverFromADiskThatTakesNoWrites(t *testing.T) {
 	c.awaitReady(t, 1, "machine/m2")
 
 	copied := failOver("disk has failed", func() { check(t, c.command(t.Context(), "lab", "break", "--name", labName, "2", "disk")) })
+	pg.missing(t) // until the database serves, `why` explains its start
 	pg.lostAtMostAsReported(t, copied, c.ask(t, 1, "", "why", "deployment/pg").String())
 	refuses(t, c.ask(t, 2, "", "volume", "ls"), "disk has failed")
 	if doctor := c.ask(t, 2, "", "doctor").String(); strings.Contains(doctor, "reset-quorum") {

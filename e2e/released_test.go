@@ -295,6 +295,8 @@ func (c *cluster) lostKeys(t *testing.T, command string, released any) []string 
 	addKeys(lost, "", released)
 	delete(lost, ".lastEdit") // `why` prints it only for a day
 
+	delete(lost, "[].status.loops.deployment.exempt") // it served the upgrade to 0.4.0, and no manual has shown it
+
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	for {
