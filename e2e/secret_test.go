@@ -58,6 +58,16 @@ spec:
       mounts: {all: {secret: db, path: /run/db}, one: {secret: db, file: user, path: /etc/user}}
 `
 
+// deleteSecretAndBringItBack deletes secret/db with its pod at one machine, and restores its password at another.
+func (c *cluster) deleteSecretAndBringItBack(t *testing.T, password string) {
+	t.Helper()
+	refuses(t, c.ask(t, 1, "", "delete", "pod/app", "secret/db"), "secret/db will be deleted", "--yes")
+	c.must(t, 1, "delete", "pod/app", "secret/db", "--yes")
+	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "kept until")
+	c.must(t, 3, "rollback", "secret/db")
+	says(t, c.must(t, 3, "secret", "reveal", "db", "password"), password)
+}
+
 // A value reaches its container, also after a power cut. It is on no disk, in no answer and in no arguments. A deletion
 // keeps it for a rollback, and --now erases it, also on a machine that was away.
 func TestSecretReachesItsContainerOnly(t *testing.T) {
@@ -113,11 +123,7 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	}
 	refuses(t, c.ask(t, 1, "", "delete", "secret/db"), "used by pod/app")
 	c.laboratory(t, "kill", "2")
-	refuses(t, c.ask(t, 1, "", "delete", "pod/app", "secret/db"), "secret/db will be deleted", "--yes")
-	c.must(t, 1, "delete", "pod/app", "secret/db", "--yes")
-	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "kept until")
-	c.must(t, 3, "rollback", "secret/db")
-	says(t, c.must(t, 3, "secret", "reveal", "db", "password"), first)
+	c.deleteSecretAndBringItBack(t, first)
 	says(t, c.ask(t, 3, "", "delete", "secret/db", "--yes", "--now").String(), "not yet erased on m2;")
 	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "erased on m2")
 	c.laboratory(t, "start", "2")

@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/data/backups"
+	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/data/forks"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/spec/fork"
@@ -42,7 +43,7 @@ func (s *Server) forkWriter() forks.Writer {
 func setOfFork(c forks.Change) changes.Set {
 	return changes.Set{
 		Author: c.Author, Message: c.Message, Edits: c.Edits, Guard: c.Guard, Exempt: []api.Key{fork.Key(c.Fork)},
-		Consent: changes.Consent{Confirmed: true}, // forks need no question, and a new one is not in the log yet
+		Consent: destruction.Consent{Confirmed: true}, // forks need no question, and a new one is not in the log yet
 	}
 }
 

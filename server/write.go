@@ -8,6 +8,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
@@ -46,7 +47,7 @@ func keysOf(edits []peer.Edit) (keys []api.Key) {
 
 func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 	set := changes.Set{Author: req.GetAuthor(), Message: req.GetMessage(), Edits: edits, Snapshots: changes.DefaultSnapshots}
-	set.Consent = changes.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
+	set.Consent = destruction.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
 	for _, e := range req.GetEdits() {
 		if e.GetImplied() {
 			set.Implied = append(set.Implied, wire.KeyOf(e.GetKey()))

@@ -50,7 +50,7 @@ func daemonPartRules() []Rule {
 		{Of: "daemon/internal/placed", Own: []string{
 			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/mask", "internal/logs",
 			"internal/spec/fork", "internal/telemetry/usage", "kinds/pod", "kinds/volume", "lifecycle", "netstack/linux", "oci",
-			"oci/datadir", "oci/imagestore", "peer", "peer/engine", "volumes",
+			"oci/datadir", "oci/imagestore", "peer", "peer/engine", "volumes", "internal/data/known",
 		}},
 		{Of: "daemon/internal/podnet", Own: []string{
 			"api", "crdt", "host", "netstack", "netstack/clat", "netstack/linux", "netstack/relay", "netstack/service",
@@ -95,14 +95,14 @@ func serverRules() []Rule {
 			"internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage",
 			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes",
 			"volumes/record",
-			"internal/data/project", "internal/data/updater", "internal/spec/fork", "internal/data/forks",
+			"internal/data/project", "internal/data/updater", "internal/spec/fork", "internal/data/forks", "internal/data/destruction",
 		}},
 		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
 		{Of: "server/internal/changes", Own: []string{
 			"api", "api/v1", "host", "internal/auth/access", "internal/auth/trail", "internal/machine/sources", "internal/spec/admit",
 			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
 			"internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding",
-			"internal/auth/audit", "internal/spec/confine",
+			"internal/auth/audit", "internal/spec/confine", "internal/base/wake", "internal/data/destruction",
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",

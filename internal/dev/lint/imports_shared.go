@@ -135,6 +135,11 @@ func dataRules() []Rule {
 			"api", "api/v1", "internal/data/loss", "internal/diagnose/finding", "internal/machine/sources", "internal/spec/wire", "peer",
 			"vault", "volumes/record",
 		}},
+		{Of: "internal/data/destruction", Own: []string{
+			"api", "api/v1", "internal/auth/access", "internal/spec/confine", "internal/spec/fork", "internal/spec/wire", "kinds/...", "peer",
+			"volumes/record",
+		}},
+		{Of: "internal/data/known", Own: []string{"api", "crdt", "kinds/pod", "kinds/volume", "lifecycle", "peer", "peer/engine", "volumes"}},
 		{Of: "internal/data/rollback", Own: []string{
 			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
 			"peer/engine", "peer/registry", "internal/spec/update",

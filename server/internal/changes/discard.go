@@ -2,24 +2,21 @@ package changes
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
-	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/volumes/record"
 )
 
 // MayDiscard applies the rule for destruction to a person's request to discard data of a volume.
 func (w Writer) MayDiscard(ctx context.Context, req *apiv1.DiscardDataRequest) error {
 	key, name := wire.KeyOf(req.GetKey()), req.GetMachine()+"/"+req.GetName()
-	consent := Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
-	if fault := consent.mayErase(access.CallerOf(ctx), key); fault != nil {
+	consent := destruction.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
+	if fault := consent.MayErase(access.CallerOf(ctx), key); fault != nil {
 		return wire.Error(fault)
 	}
 
@@ -34,20 +31,6 @@ func (w Writer) MayDiscard(ctx context.Context, req *apiv1.DiscardDataRequest) e
 		const format = "no reachable machine has the data %q of %s; `peer volume ls` lists it, as in m2/1"
 		return wire.Error(api.Errorf(api.NotFound, format, name, key))
 	}
-	data := all.GetData()[i]
 
-	return w.Read(ctx, func(c *peer.Core) *api.Error {
-		machine, known := c.Cluster(nil).Object(api.Key{Kind: "Machine", Name: req.GetMachine()})
-		switch {
-		case !record.Role(data.GetRole()).IsUnused():
-			return api.Errorf(api.Invalid, "%s of %s is neither a snapshot nor data that was set aside; see `peer volume ls`", name, key)
-		case fork.Is(c.Cluster(nil), key.Namespace):
-			return nil
-		case known && features.Lacks(machine.Status(), features.Retention) && !consent.Now:
-			return api.Errorf(api.Invalid, "the peer of %s would erase that data at once; run `peer upgrade` first", req.GetMachine())
-		}
-
-		what := fmt.Sprintf("%s of %s (%s, %s)", name, key, data.GetRole(), api.FormatBytesRounded(data.GetUsed()))
-		return consent.require([]string{consent.describe(what, fmt.Sprintf("peer volume recover %s %s", key, name))})
-	})
+	return w.Read(ctx, func(c *peer.Core) *api.Error { return consent.MayDiscard(c, all.GetData()[i]) })
 }

@@ -10,8 +10,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/kinds/volume"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 func (w Writer) eraseVolumes(ctx context.Context, outcomes []*apiv1.Outcome) (warnings []string) {
 	var erased []api.Key
 	for _, o := range outcomes {
-		if key := wire.KeyOf(o.GetKey()); volume.Is(key) && o.GetResult() == "erased" {
+		if key := wire.KeyOf(o.GetKey()); o.GetResult() == "erased" && !admit.Sealed(key) {
 			erased = append(erased, key)
 		}
 	}

@@ -42,7 +42,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 			return fault
 		}
 		plans, fault = c.Plan(who, edits)
-		notes = append(notes, set.losses(c, edits)...)
+		notes = append(notes, set.destruction().Losses(c, edits)...)
 		for _, p := range plans {
 			out.Objects = append(out.Objects, present.Plan(c, p))
 		}

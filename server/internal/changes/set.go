@@ -5,6 +5,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/peer"
@@ -20,8 +21,8 @@ type Set struct {
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
 
-	Consent Consent
-	// Implied lists the objects that are deleted with a project or a file, and not by their names.
+	// Consent and Implied are those of [destruction.Request].
+	Consent destruction.Consent
 	Implied []api.Key
 
 	// Guard is set once the edits are as forks may have them. Exempt lists the forks' Namespaces whose edits take no right.

@@ -1,4 +1,4 @@
-package changes
+package destruction
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 
 // beginnings returns a line for each deleted object that an edit creates again without its data, while that is still kept. A program
 // would then start empty, or with a password that its data doesn't know.
-func (s Set) beginnings(c *peer.Core, e peer.Edit) (list []string) {
+func (r Request) beginnings(c *peer.Core, e peer.Edit) (list []string) {
 	if e.Undo || (e.Kind != peer.EditApply && e.Kind != peer.EditPatch) {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (s Set) beginnings(c *peer.Core, e peer.Edit) (list []string) {
 		}
 	}
 	if secret.Is(e.Key) {
-		if _, isKept := peer.KeptDeletion(c, e.Key); isKept && (s.generates(e) || s.deploys(c)) {
+		if _, isKept := peer.KeptDeletion(c, e.Key); isKept && (r.generates(e) || r.deploys(c)) {
 			const format = "%s was deleted, and will get new values; to get the old ones back, first run `peer rollback %[1]s`"
 			list = append(list, fmt.Sprintf(format, e.Key))
 		}
@@ -37,8 +37,8 @@ func (s Set) beginnings(c *peer.Core, e peer.Edit) (list []string) {
 
 // deploys reports whether a change set applies a workload. The values of its secrets may then be a file's defaults, or random values
 // that the client has made.
-func (s Set) deploys(c *peer.Core) bool {
-	return slices.ContainsFunc(s.Edits, func(e peer.Edit) bool {
+func (r Request) deploys(c *peer.Core) bool {
+	return slices.ContainsFunc(r.Edits, func(e peer.Edit) bool {
 		return e.Kind == peer.EditApply && c.Catalog().Table(e.Key.Kind).IsWorkload()
 	})
 }
@@ -66,10 +66,10 @@ func emptyVolumes(c *peer.Core, e peer.Edit) (keys []api.Key) {
 }
 
 // generates reports whether the completed edit of a secret has a value that the change set's author has not given.
-func (s Set) generates(completed peer.Edit) bool {
+func (r Request) generates(completed peer.Edit) bool {
 	for _, name := range completed.Fields.Keys(secret.Values) {
 		gives := func(e peer.Edit) bool { return e.Key == completed.Key && e.Fields.Has(api.Child(secret.Values, name)) }
-		if !slices.ContainsFunc(s.Edits, gives) {
+		if !slices.ContainsFunc(r.Edits, gives) {
 			return true
 		}
 	}
