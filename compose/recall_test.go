@@ -200,7 +200,8 @@ func TestAKeptVariableIsNoChange(t *testing.T) {
 	c.mustDeploy(t, file, laptop)
 	want := fmt.Sprint(c)
 
-	for i, from := range []checkout{{}, laptop, {shell: "TAG= STRIPE= WORD= REDIS_PASSWORD="}, {shell: "TAG=7 STRIPE=a-hidden-token"}, laptop} {
+	blanks, some := shell("TAG= STRIPE= WORD= REDIS_PASSWORD="), shell("TAG=7 STRIPE=a-hidden-token")
+	for i, from := range []checkout{ci, laptop, blanks, some, laptop} {
 		notes := c.mustDeploy(t, file, from)
 		if got := fmt.Sprint(c); got != want || strings.Contains(notes, "changes") {
 			t.Fatalf("apply %d has the notes %q, and gives\n%s\nwant\n%s", i, notes, got, want)
@@ -212,7 +213,9 @@ func TestAKeptVariableIsNoChange(t *testing.T) {
 }
 
 func TestARequiredVariableIsNeverGenerated(t *testing.T) {
-	for _, written := range []string{"${A_KEY:?ask Bob}", "${A_KEY?ask Bob}", "${A_KEY}${A_KEY:?ask Bob}", `${A_KEY}", W: "${A_KEY:?ask Bob}`} {
+	for _, written := range []string{
+		"${A_KEY:?ask Bob}", "${A_KEY?ask Bob}", "${A_KEY}${A_KEY:?ask Bob}", `${A_KEY}", W: "${A_KEY:?ask Bob}`,
+	} {
 		_, err := cluster{}.deploy(t, withValue(written), checkout{})
 		if err == nil || !strings.Contains(err.Error(), "A_KEY") || !strings.Contains(err.Error(), "ask Bob") {
 			t.Errorf("%s: got %v, want a refusal with the file's message", written, err)
@@ -264,10 +267,10 @@ func TestAVariableOfAnUnknownSourceStaysWithoutAnEnvFile(t *testing.T) {
 	}
 }
 
-// takenDown is a cluster in which only the history has the objects without data.
-type takenDown struct{ cluster }
+// afterDeletion is a cluster in which only the history has the objects without data.
+type afterDeletion struct{ cluster }
 
-func (c takenDown) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+func (c afterDeletion) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
 	got := &apiv1.GetResponse{}
 	for key, f := range c.cluster {
 		isNamed := key.Kind == r.GetKind() && (r.GetName() == "" || key.Name == r.GetName())
@@ -288,7 +291,7 @@ func TestVariablesLastAsLongAsTheDataOfADeletedProject(t *testing.T) {
 		c := cluster{}
 		c.mustDeploy(t, "services: {"+user+more+"}}", withEnv("DB_USER=shop"))
 
-		p, err := read(t, user+more+"}", Options{Cluster: takenDown{c}})
+		p, err := read(t, user+more+"}", Options{Cluster: afterDeletion{c}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -46,22 +46,23 @@ func deploymentKey(name string) api.Key {
 func TestServicesThatShareAPathRunTogether(t *testing.T) {
 	const large, onM1 = `, deploy: {placement: {constraints: [node.labels.disk == large]}}`,
 		`, deploy: {placement: {constraints: [node.hostname == m1]}}`
+	type hosts = map[string]string
 	for name, c := range map[string]struct {
 		a, b, more string // the mounts of two services, and settings of the second
-		on         map[string]string
+		on         hosts
 		want       string // their machines
 		isSplit    bool
 	}{
-		"a reader follows the writer":       {a: "/srv:/a", b: "/srv:/b:ro", on: map[string]string{"a": "m3", "b": "m1"}, want: "m3 m3"},
-		"also inside its path":              {a: "/srv:/a", b: "/srv/up:/b:ro", on: map[string]string{"a": "m1", "b": "m2"}, want: "m1 m1"},
-		"also around it":                    {a: "/srv/up:/a", b: "/:/b:ro", on: map[string]string{"a": "m2"}, want: "m2 m2"},
-		"a new writer joins":                {a: "/srv:/a", b: "/srv:/b", on: map[string]string{"b": "m1"}, want: "m1 m1"},
+		"a reader follows the writer":       {a: "/srv:/a", b: "/srv:/b:ro", on: hosts{"a": "m3", "b": "m1"}, want: "m3 m3"},
+		"also inside its path":              {a: "/srv:/a", b: "/srv/up:/b:ro", on: hosts{"a": "m1", "b": "m2"}, want: "m1 m1"},
+		"also around it":                    {a: "/srv/up:/a", b: "/:/b:ro", on: hosts{"a": "m2"}, want: "m2 m2"},
+		"a new writer joins":                {a: "/srv:/a", b: "/srv:/b", on: hosts{"b": "m1"}, want: "m1 m1"},
 		"a label chooses for both":          {a: "/srv:/a", b: "/srv:/b", more: large, want: "m2 m2"},
 		"and so does a name":                {a: "/srv:/a", b: "/srv:/b", more: onM1, want: "m1 m1"},
-		"writers stay with their files":     {a: "/srv:/a", b: "/srv:/b", on: map[string]string{"a": "m1", "b": "m2"}, want: " ", isSplit: true},
-		"a reader's name moves no writer":   {a: "/srv:/a", b: "/srv:/b:ro", more: onM1, on: map[string]string{"a": "m2"}, want: " m1", isSplit: true},
-		"nor does its label":                {a: "/srv:/a", b: "/srv:/b:ro", more: large, on: map[string]string{"a": "m1"}, want: " ", isSplit: true},
-		"replicas share too":                {a: "/a:/a", b: "/srv:/b", more: ", scale: 2", on: map[string]string{"b": "m1"}, want: " m1"},
+		"writers stay with their files":     {a: "/srv:/a", b: "/srv:/b", on: hosts{"a": "m1", "b": "m2"}, want: " ", isSplit: true},
+		"a reader's name moves no writer":   {a: "/srv:/a", b: "/srv:/b:ro", more: onM1, on: hosts{"a": "m2"}, want: " m1", isSplit: true},
+		"nor does its label":                {a: "/srv:/a", b: "/srv:/b:ro", more: large, on: hosts{"a": "m1"}, want: " ", isSplit: true},
+		"replicas share too":                {a: "/a:/a", b: "/srv:/b", more: ", scale: 2", on: hosts{"b": "m1"}, want: " m1"},
 		"readers are free":                  {a: "/srv:/a:ro", b: "/srv:/b:ro", want: " "},
 		"so are paths that only look alike": {a: "/srv:/a", b: "/srv2:/b", want: " "},
 		"and the time zone":                 {a: "/etc/localtime:/etc/localtime", b: "/etc/localtime:/etc/localtime", want: " "},
@@ -100,7 +101,7 @@ func TestADeletedProjectReturnsToTheMachineOfItsPath(t *testing.T) {
 	c := cluster{}
 	first, _ := c.plan(t, services, Options{Cluster: running{c, map[string]string{"a": "m3"}}})
 
-	p, _ := c.plan(t, services, Options{Cluster: takenDown{first.Objects}})
+	p, _ := c.plan(t, services, Options{Cluster: afterDeletion{first.Objects}})
 	if got := p.Objects[deploymentKey("a")].String(fieldHostname); got != "m3" {
 		t.Errorf("the writer runs on %q, want m3", got)
 	}

@@ -19,7 +19,7 @@ func (h *simHost) makeImageVolumes(podID string, s host.ContainerSpec) {
 	}
 }
 
-// mayLeaveBehind reports whether a machine may empty a volume unasked: it is an image volume whose home is out of reach, and that has
+// mayLeaveBehind reports whether a machine may empty a volume unasked: it is an image volume whose home is unreachable, and that has
 // no files, or belongs to a deployment that calls them disposable or has other replicas.
 func (m *machine) mayLeaveBehind(v host.Volume) bool {
 	c := m.core.Cluster(nil)
