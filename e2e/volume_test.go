@@ -247,6 +247,12 @@ func TestVolumeBackup(t *testing.T) {
 		t.Errorf("it has %s of the %d rows before the backup: %v", got, saved, err)
 	}
 	aside, home := c.data(t, 1, "pg-0-data", "set aside"), c.data(t, 1, "pg-0-data", "home")
+	c.must(t, 2, "volume", "recover", "pg-0-data", aside.GetMachine()+"/"+aside.GetName(), "--as=look")
+	defer c.must(t, 1, "delete", "volume/look", "--yes")
+	readFile(t, c.data(t, 1, "look", "home").GetDir()+"/pg/PG_VERSION")
+	if now := c.data(t, 1, "pg-0-data", "home"); now.GetDir() != home.GetDir() {
+		t.Errorf("recover --as has replaced the live data in %s with that in %s", home.GetDir(), now.GetDir())
+	}
 	refuses(t, c.ask(t, 1, "", "volume", "discard", "pg-0-data", home.GetMachine()+"/"+home.GetName()), "set aside")
 	c.must(t, 1, "volume", "discard", "pg-0-data", aside.GetMachine()+"/"+aside.GetName(), "--yes")
 	c.data(t, 1, "pg-0-data", "discarded")

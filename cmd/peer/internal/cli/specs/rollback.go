@@ -48,10 +48,14 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 			if err := chooseRollback(cmd.Context(), c.Keys, req, args, withData); err != nil {
 				return err
 			}
+			isProject := req.GetKey() != nil && req.GetKey().GetName() == ""
+			if cmd.Flags().Changed("timeout") && (withData || !isProject) {
+				return errors.New("only the rollback of a project without its data waits for a rollout; leave out --timeout")
+			}
 			if withData {
 				return c.Keys.WithSuggestion(cmd.Context(), req.Key, rollBackWithData(cmd.Context(), c, req, agreed))
 			}
-			if req.GetKey() != nil && req.GetKey().GetName() == "" {
+			if isProject {
 				return rollBackProject(cmd.Context(), c, req, timeout)
 			}
 			done, err := c.Conn.Peer().Rollback(cmd.Context(), req)
