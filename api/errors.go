@@ -227,7 +227,7 @@ var codes = []Code{
 	{TooLarge, "A spec, a note, or the result of a step is larger than the limit.", "Move large values into the image or a volume, and store only their location."},
 	{Unauthorized, "The credentials are missing or have too few rights.",
 		"Set or correct the credentials, or ask the administrator of the registry or cluster."},
-	{Unconfirmed, "A change would delete volumes or secrets, or begin one anew whose deleted data is still kept. Nothing was changed.",
+	{Unconfirmed, "A change would delete volumes or secrets, or create one again whose deleted data is still kept. Nothing was changed.",
 		"Read the list in the message. To go on, answer the question at a terminal, add `--yes`, or set `confirmed` in the request."},
 	{UndoFailed, "Undoing a step failed. It is retried with increasing delays.", "Fix the problem that the message names, or skip the step with `peer switch --skip`."},
 	{ValueMissing, "An object uses a value of a config or secret that does not exist.", "Correct the name, or add the value with `peer apply` or `peer secret set`. The step then runs automatically."},

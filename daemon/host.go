@@ -93,13 +93,13 @@ func (h *machineHost) Tunnels() host.Tunnels        { return h.tunnels }
 func (h *machineHost) CustomLoops() host.LoopCaller { return h.programs }
 func (h *machineHost) Data() host.Data              { return h.data }
 
-// HandOverImages implements machine.ImageGiver.
-func (h *machineHost) HandOverImages(ctx context.Context, machines []string) error {
+// TransferImages implements machine.ImageGiver.
+func (h *machineHost) TransferImages(ctx context.Context, machines []string) error {
 	needed, err := h.pods.NeededImages(ctx)
 	if err != nil {
 		return err
 	}
-	return h.runtime.Images().HandOver(ctx, needed, machines)
+	return h.runtime.Images().Transfer(ctx, needed, machines)
 }
 
 // Signal implements host.DataProvider.

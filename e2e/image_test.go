@@ -78,7 +78,7 @@ func TestImagesGoWithTheirLastRev(t *testing.T) {
 }
 
 // A job has no pod between its runs, so no move takes its image along.
-func TestADrainHandsOverTheImageOfAJob(t *testing.T) {
+func TestADrainTransfersTheImageOfAJob(t *testing.T) {
 	c := need(t)
 	const ref = "localhost/nightly:1"
 	c.remove(t, "job/nightly")

@@ -177,7 +177,7 @@ func TestALeavingMachinePassesItsImagesOn(t *testing.T) {
 	}
 }
 
-func TestADrainHandsOverTheRecentImages(t *testing.T) {
+func TestADrainTransfersTheRecentImages(t *testing.T) {
 	first := newNode(t, "a")
 	unneeded, earlier, want := first.push(t, 1), first.push(t, 1), first.push(t, 1)
 	second := newNode(t, "b", member(t, first.Images().ForMembers()))
@@ -185,10 +185,10 @@ func TestADrainHandsOverTheRecentImages(t *testing.T) {
 	first.knows(taker)
 
 	needed := imagestore.Needed{Recent: []string{"localhost/app:1", "localhost/app:1@" + earlier}}
-	if err := first.Images().HandOver(first.ctx, needed, []string{"silent"}); err == nil {
-		t.Error("the images count as handed over, although the only machine that stays is silent")
+	if err := first.Images().Transfer(first.ctx, needed, []string{"silent"}); err == nil {
+		t.Error("the images count as transferred, although the only machine that stays is silent")
 	}
-	if err := first.Images().HandOver(first.ctx, needed, []string{taker.Host}); err != nil {
+	if err := first.Images().Transfer(first.ctx, needed, []string{taker.Host}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -201,7 +201,7 @@ func TestADrainHandsOverTheRecentImages(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := second.Images().Ensure(second.ctx, "localhost/app@"+unneeded); err == nil {
-		t.Error("an image that nothing needs was handed over")
+		t.Error("an image that nothing needs was transferred")
 	}
 }
 

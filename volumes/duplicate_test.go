@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/volumes/record"
 )
 
-func TestANewVolumeContinuesFromADuplicate(t *testing.T) {
+func TestAVolumeContinuesFromADuplicate(t *testing.T) {
 	s, k, dir := holding(t)
 	must(t, os.WriteFile(filepath.Join(dir, "row"), []byte("tuesday"), 0o600))
 	look := &Known{Live: &volume.State{Volume: host.Volume{Key: volume.Key("default", "look"), ID: "look"}}}

@@ -15,7 +15,7 @@ import (
 )
 
 // A home that has withdrawn can't write, but may still read, as with a full disk. The machine that takes over asks it for a last round
-// once it has the volume's lease, since the pods there have stopped for good by then. The home writes nothing for that round.
+// once it has the volume's lease, since the pods there have stopped permanently by then. The home writes nothing for that round.
 
 const (
 	// answerTime is how long a failover waits for the home to say that it can read the data.

@@ -473,7 +473,7 @@ type ApplyRequest struct {
 	// If positive, the change set is on trial: the cluster follows its rollout, and undoes it after a failure if that is safe for the
 	// data. The rollout may stall for this long, and for at least two minutes. That needs 0.4.0 on the first reachable voter.
 	TrialMs int64 `protobuf:"varint,7,opt,name=trial_ms,json=trialMs,proto3" json:"trial_ms,omitempty"`
-	// The person agrees that volumes and secrets are deleted, or begin anew while their deleted data is still kept. Without this, such
+	// The person agrees that volumes and secrets are deleted, or created again while their deleted data is still kept. Without this, such
 	// a change set fails with the code Unconfirmed, and with a line for each. Forks don't need it.
 	Confirmed bool `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	// Erase the deleted volumes and secrets at once, also those that were deleted before. It takes the role admin.

@@ -20,8 +20,8 @@ const (
 
 // ImageGiver is a host that keeps images which others may lack.
 type ImageGiver interface {
-	// HandOverImages makes sure that one of some machines has each image of this one that a workload or a recent revision needs.
-	HandOverImages(ctx context.Context, machines []string) error
+	// TransferImages makes sure that one of some machines has each image of this one that a workload or a recent revision needs.
+	TransferImages(ctx context.Context, machines []string) error
 }
 
 // handover holds up a drain until other machines have the images that workloads need of this one.
@@ -34,17 +34,17 @@ func handover() lifecycle.Step {
 		Reads:      []string{"handover"},
 		Timeout:    time.Hour,
 		Retry:      lifecycle.Retry{Base: time.Second, Max: 30 * time.Second},
-		Do:         handOver,
+		Do:         transferImages,
 	}
 }
 
-func handOver(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func transferImages(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	giver, keepsImages := h.(ImageGiver)
 	if !keepsImages {
 		return lifecycle.Outputs{}, nil
 	}
-	if err := giver.HandOverImages(ctx, in.Fields.Strings(derivedTakers)); err != nil {
-		return nil, fmt.Errorf("hand over the images that workloads need: %w; bring another manager back, or make room on it", err)
+	if err := giver.TransferImages(ctx, in.Fields.Strings(derivedTakers)); err != nil {
+		return nil, fmt.Errorf("transfer the images that workloads need: %w; bring another manager back, or make room on it", err)
 	}
 	return lifecycle.Outputs{}, nil
 }

@@ -77,8 +77,9 @@ func versionFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding
 
 	return []finding.Finding{{
 		Code: peerTooOld, Severity: finding.Warning, Machine: name,
-		Sentence: fmt.Sprintf("the peer of %s is older than %s, so no machine can join or be upgraded further", of.Object.Key, features.FloorRelease),
-		Remedy:   finding.Run("Upgrade it one release at a time, with %s.", "peer upgrade FILE --only "+name),
+		Sentence: fmt.Sprintf("the peer of %s is older than %s, so no machine can join or be upgraded further",
+			of.Object.Key, features.FloorRelease),
+		Remedy: finding.Run("Upgrade it one release at a time, with %s.", "peer upgrade FILE --only "+name),
 	}}
 }
 

@@ -218,7 +218,7 @@ var podFields = []api.Field{
 	{Path: "status.images.*", Type: api.TypeString, Owner: LoopImage,
 		Doc: "The digest of the image that the container runs."},
 	{Path: "status.resolved.*", Type: api.TypeString, Owner: LoopImage,
-		Doc: "The image reference that was resolved to the digest. The digest stays until the reference or the refresh changes, as by `peer update`."},
+		Doc: "The image reference that was resolved to the digest, which stays until the reference changes, or until `peer update`."},
 	{Path: "status.objects.waits", Type: api.TypeString, Owner: LoopObjects,
 		Doc: "The object that the pod waits for."},
 	{Path: "status.data.*.fixed", Type: api.TypeString, Owner: LoopData,

@@ -141,7 +141,7 @@ func pulledDigests(held []images.Image) map[string]bool {
 	return pulled
 }
 
-// pendingBuilds returns the last build of each repository, if its deploy may still be under way.
+// pendingBuilds returns the last build of each repository, if its deploy may still be in progress.
 func pendingBuilds(held []images.Image, now time.Time) map[string]bool {
 	last := map[string]images.Image{} // by repository
 	for _, image := range held {

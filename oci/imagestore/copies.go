@@ -95,9 +95,9 @@ func (s *Store) copyLoaded(ctx context.Context, selected func(imageRef) bool) er
 	return err
 }
 
-// HandOver makes sure that one of some machines has each needed or recent image of this one. If none can take an image, it fails, unless
+// Transfer makes sure that one of some machines has each needed or recent image of this one. If none can take an image, it fails, unless
 // a registry still has that.
-func (s *Store) HandOver(ctx context.Context, needed Needed, machines []string) error {
+func (s *Store) Transfer(ctx context.Context, needed Needed, machines []string) error {
 	ctx = s.in(ctx)
 	held, err := s.client.ImageService().List(ctx)
 	if err != nil {

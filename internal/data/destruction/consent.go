@@ -35,7 +35,7 @@ func (c Consent) Require(losses []string) *api.Error {
 // describe words the end of some data. wayBack is the command that brings it back.
 func (c Consent) describe(what, wayBack string) string {
 	if c.Now {
-		return what + " will be erased for good"
+		return what + " will be erased permanently"
 	}
 	return fmt.Sprintf("%s will be deleted; for 24 hours, `%s` brings it back", what, wayBack)
 }

@@ -136,7 +136,7 @@ var otherwise = map[string]string{
 	"auth":          "use `peer can` to check a right, `peer user` to manage roles, and `peer history` to see who changed what",
 	"attach":        "use `peer logs OBJ -f` to follow the output of a container, or `peer exec -it OBJ -- COMMAND` to run a command in it",
 	"kill":          "use `peer restart OBJ` to restart a pod in place, `peer stop OBJ` to stop it, or `peer delete OBJ` to delete it",
-	"pull":          "machines pull images when a pod needs them; use `peer update PROJECT` for newer ones, or `peer image load -f FILE` without a registry",
+	"pull":          "pods pull their images; use `peer update PROJECT` for newer ones, or `peer image load -f FILE` without a registry",
 	"push":          "use `peer image load -f FILE`; the other machines fetch the image from there",
 	"build":         "build images with another tool, and load them with `docker save IMAGE | peer image load -f -`",
 	"init":          "use `peer up` to create a cluster on this machine, `peer install` to run it as a service, and `peer invite` to add other machines",

@@ -54,7 +54,8 @@ func TestAllArchivesAreLoaded(t *testing.T) {
 
 func TestAnOverriddenFlagIsNoted(t *testing.T) {
 	for line, want := range map[string]bool{
-		"get -n a --namespace b": true, "get -o json -o yaml": true, "get -n a -n a": false, "get -l a=b -l c=d": false, "get -n a -- -n b": false,
+		"get -n a --namespace b": true, "get -o json -o yaml": true,
+		"get -n a -n a": false, "get -l a=b -l c=d": false, "get -n a -- -n b": false,
 	} {
 		if o := having(&fake{}, "", "").typing(t, line, ""); strings.Contains(o.errs, "only the last one counts") != want {
 			t.Errorf("%s says %q", line, o.errs)

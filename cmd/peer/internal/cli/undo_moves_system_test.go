@@ -37,9 +37,12 @@ var operatorMoves = map[string][]string{
 	"FailRevision":     {"fail SET"},
 	"Update":           {"update-call"},
 	"Fork":             {"fork-call shop copy", "fork-call copy shop", "lift-call copy", "delete project/copy --with-data"},
-	"Backups":          {"volume backup volume/shop/uploads; volume verify volume/shop/uploads", "volume restore volume/shop/uploads", "volume restore volume/shop/uploads --as old"},
-	"DuplicateData":    {"volume recover DATA --as look"},
-	"DiscardData":      {"volume discard DATA --yes", "volume discard DATA --yes --now"},
+	"Backups": {
+		"volume backup volume/shop/uploads; volume verify volume/shop/uploads",
+		"volume restore volume/shop/uploads", "volume restore volume/shop/uploads --as old",
+	},
+	"DuplicateData": {"volume recover DATA --as look"},
+	"DiscardData":   {"volume discard DATA --yes", "volume discard DATA --yes --now"},
 }
 
 // harmlessCalls has the other calls that an operator may make and a viewer may not, each with the reason why it doesn't count.
