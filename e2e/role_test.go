@@ -53,7 +53,7 @@ spec:
 func TestSidecarAndDeclarationsOfItsImage(t *testing.T) {
 	c := need(t)
 	c.bringWith(t, 1, "localhost/declaring:1", v1.Config{
-		StopSignal: "1", Volumes: map[string]struct{}{"/lost": {}, "/kept/db": {}},
+		StopSignal:  "1",
 		Healthcheck: &v1.HealthConfig{Test: []string{"CMD", "/bin/hello", "--get=http://localhost:81/"}, Interval: 200 * time.Millisecond, Retries: 1},
 	})
 	c.remove(t, "pod/held")
@@ -64,10 +64,10 @@ spec:
   stop: {grace: 5s}
   containers:
     app: {image: "` + helloImage + `", probes: {readiness: {fromImage: check}}}
-    side: {image: "localhost/declaring:1", role: sidecar, args: ["--listen=:82"], probes: {readiness: {fromImage: check}}, mounts: {m: {path: /kept, tmpfs: 1Mi}}}
+    side: {image: "localhost/declaring:1", role: sidecar, args: ["--listen=:82"], probes: {readiness: {fromImage: check}}}
 `
 	c.apply(t, 1, "alice", spec)
-	c.awaitText(t, 1, "pod/held", whyOnly(`readiness probe of container side \(/bin/hello --get.*keeps data in \["/lost"\]`))
+	c.awaitText(t, 1, "pod/held", whyOnly(`readiness probe of container side \(/bin/hello --get`))
 	c.await(t, 1, "held", "no start of app", func(s seen) bool { return s.GetObject().GetStatus()["status.containers.app.id"] == "" })
 	c.apply(t, 1, "alice", strings.Replace(spec, ":82", ":81", 1))
 	c.awaitReady(t, 1, "held")
@@ -83,7 +83,7 @@ func TestDiskLimit(t *testing.T) {
 	c.awaitText(t, 1, "pod/greedy", whyOnly("container app was killed: its files outside of mounts.*Raise resources.disk"))
 }
 
-// With Docker's defaults, the files in an image's VOLUME outlast a stop, a move and a deletion.
+// The files in an image's VOLUME outlast a stop, a move and a deletion.
 func TestImageVolumeOutlastsItsPod(t *testing.T) {
 	const key, kept = "deployment/keeping", "volume/keeping-0-image-volumes"
 	c, file := need(t), filepath.Join(t.TempDir(), "in-volume")
@@ -91,7 +91,7 @@ func TestImageVolumeOutlastsItsPod(t *testing.T) {
 	c.remove(t, key, kept)
 	applyOn := func(machine string) {
 		c.apply(t, 1, "alice", `{kind: Deployment, name: keeping, spec: {surge: 0, unavailable: 1, require: {node.hostname: `+machine+`},
-  containers: {app: {image: "localhost/keeping:1", defaults: docker}}}}`)
+  containers: {app: {image: "localhost/keeping:1"}}}}`)
 		c.must(t, 1, "wait", key)
 	}
 

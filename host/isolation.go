@@ -27,7 +27,7 @@ type Isolation struct {
 	NoNetwork bool `json:",omitempty"`
 	// TmpfsOptions holds further options of the mounts in Tmpfs, such as noexec, by path.
 	TmpfsOptions map[string][]string `json:",omitempty"`
-	// DockerDefaults raises the soft limit of open files, and keeps the image's volumes; see [ImageVolumes].
+	// DockerDefaults raises the soft limit of open files, and gives the container the files that Docker adds.
 	DockerDefaults bool `json:",omitempty"`
 	// CDI requests devices from the machine's CDI files, as in nvidia.com/gpu=0 or gpu:2.
 	CDI []string `json:",omitempty"`

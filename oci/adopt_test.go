@@ -35,7 +35,6 @@ func TestVolumeAdoptsTheImageVolumesOfARunningPod(t *testing.T) {
 			succeeds(t, os.Mkdir(second, 0o700))
 
 			spec := app("wait")
-			spec.Isolation.DockerDefaults = true
 			finds := func(file string) bool {
 				f.ensure(spec)
 				out, _ := f.output("app", "/bin/probe", "cat", "/data/"+file)

@@ -74,7 +74,6 @@ func TestImageVolumeLastsAsLongAsItsPod(t *testing.T) {
 	}
 
 	spec := app("wait")
-	spec.Isolation.DockerDefaults = true
 	kept := func() bool {
 		f.ensure(spec)
 		out, _ := f.output("app", "/bin/probe", "cat", "/data/file")

@@ -27,9 +27,6 @@ func (r *Runtime) imageVolumesDir(podID, container string) string {
 
 // imageVolumes creates a directory for each VOLUME of an image that no mount covers, and returns their mounts.
 func (r *Runtime) imageVolumes(ctx context.Context, podID string, spec host.ContainerSpec, image containerd.Image) ([]host.Mount, error) {
-	if !spec.Isolation.DockerDefaults {
-		return nil, nil
-	}
 	file, err := image.Spec(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the volumes of image %s: %w", spec.Image, err)

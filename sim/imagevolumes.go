@@ -14,7 +14,7 @@ const imageWithVolume = "localhost/database"
 
 // makeImageVolumes notes that a pod has directories for the VOLUMEs of a container's image, if that needs any.
 func (h *simHost) makeImageVolumes(podID string, s host.ContainerSpec) {
-	if s.Isolation.DockerDefaults && strings.HasPrefix(s.Image, imageWithVolume) && !h.HasImageVolumes(podID) {
+	if strings.HasPrefix(s.Image, imageWithVolume) && !h.HasImageVolumes(podID) {
 		h.imageVolumes[podID] = ""
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/volumes/volumetest"
 )
 
-const withImageVolume = `containers: {app: {image: "` + imageWithVolume + `:1", defaults: docker}}`
+const withImageVolume = `containers: {app: {image: "` + imageWithVolume + `:1"}}`
 
 var imageVolumeKey = volume.Key("default", "app-0-image-volumes")
 

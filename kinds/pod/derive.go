@@ -28,13 +28,11 @@ func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 // derive returns the derived fields of a pod. It reads the cluster, which then calls it again when that changes.
 func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 	has := rareFieldsOf(o.Fields)
-	keepsImageVolumes := has.defaults && usesDockerDefaults(o.Fields)
 
 	needs := Volumes(o.Key, o.Fields)
-	if keepsImageVolumes {
-		if key, ok := neededImageVolume(o, c); ok {
-			needs = append(needs, lifecycle.Need{Key: key})
-		}
+	imageVolume, needsImageVolume := neededImageVolume(o, c)
+	if needsImageVolume {
+		needs = append(needs, lifecycle.Need{Key: imageVolume})
 	}
 	if len(needs) > 0 {
 		d = deriveVolumes(o, needs, c)
@@ -43,7 +41,8 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 		d.Restore = restore
 	}
 
-	d.KeepsImageVolumes, d.HasShares = keepsImageVolumes, has.share
+	d.KeepsImageVolumes = needsImageVolume || mayHaveImageDirectories(o) || (has.defaults && usesDockerDefaults(o.Fields))
+	d.HasShares = has.share
 	var devices []string
 	if has.devices {
 		devices = devicePaths(o.Fields)

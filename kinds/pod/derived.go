@@ -102,7 +102,7 @@ type volumeState struct {
 
 // forImageVolumes is the condition of the step that removes the VOLUMEs of images.
 type forImageVolumes struct {
-	// KeepsImageVolumes is true if a container has Docker's defaults.
+	// KeepsImageVolumes spares most pods the step. It is always true with Docker's defaults, for which peers of 0.4.0 await that.
 	KeepsImageVolumes bool `path:"keepsImageVolumes"`
 }
 

@@ -18,8 +18,6 @@ var dockerFields = []api.Field{
 	{Path: fieldDefaults, Type: api.TypeString, Enum: []string{DefaultsDocker}, Since: features.Docker,
 		Doc: "With docker, the container gets Docker's defaults. Its soft limit of open files is the hard one, up to 1048576. " +
 			"A new volume has the mode and owner of the image's directory, or else 0755 and root. " +
-			"The VOLUMEs of the image that have no mount are kept in the Volume NAME-image-volumes, for which the pod's name counts as in " +
-			"spec.volumes. Those of a job's pod, a one-off pod or the additional pod of a rollout end with it. " +
 			"The file /.dockerenv exists, and /etc/hosts also has the first label of the host name."},
 	{Path: FieldDisposable, Type: api.TypeBool, Computed: "false", Since: features.Retention,
 		Doc: "Whether the pod may go on without the files in the VOLUMEs of its images when its machine is lost, as one of several " +

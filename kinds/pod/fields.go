@@ -251,8 +251,9 @@ var podFields = []api.Field{
 	{Path: "status.containers.*.overDisk", Type: api.TypeBool, Owner: LoopContainer,
 		Doc: "Whether the container exited because it exceeded resources.disk."},
 	{Path: "status.containers.*.unmounted", Type: api.TypeStrings, Owner: LoopContainer,
-		Doc: "The paths that the image declares as a VOLUME, and that have no mount. Without defaults: docker, their files are lost " +
-			"when the container restarts."},
+		Doc: "The paths that the image declares as a VOLUME, and that have no mount. Their files are kept in the Volume " +
+			"NAME-image-volumes, for which the pod's name counts as in spec.volumes. Those of a job's pod, a one-off pod or the " +
+			"additional pod of a rollout end with it."},
 	{Path: "status.mounted", Type: api.TypeStrings, Owner: LoopContainer,
 		Doc: "The volumes with which the containers were started."},
 	{Path: "status.confidential", Type: api.TypeBool, Owner: LoopContainer,

@@ -109,10 +109,10 @@ func notices(o *lifecycle.Object) (list []finding.Finding) {
 
 	status := o.Results["container"].Outputs
 	_, canKeep := ImageVolume(o.Key, o.Fields)
+	hasDirectories := mayHaveImageDirectories(o) // a container that 0.4.0 has started may lack them
 	for name, c := range containerStatuses(status).All() {
-		hasDirectories := hasDockerDefaults(containersOf(o.Fields).Get(name))
 		if paths := c.Unmounted(); len(paths) > 0 && (!hasDirectories || !canKeep) {
-			when := "at each restart"
+			when := "at the next restart"
 			if hasDirectories {
 				when = "when the pod ends"
 			}

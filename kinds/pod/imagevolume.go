@@ -34,10 +34,10 @@ const fieldHasImageVolumes = "status.loops." + LoopContainer + ".imageVolumes"
 // imageVolumeName is the name that the image volume would have in spec.volumes.
 const imageVolumeName = "image-volumes"
 
-// ImageVolume returns the key of a pod's image volume, which need not exist. Only pods with Docker's defaults that stand alone or
-// belong to a deployment can have one: each run of a job begins afresh.
+// ImageVolume returns the key of a pod's image volume, which need not exist. Only pods that stand alone or belong to a deployment
+// can have one: each run of a job begins afresh.
 func ImageVolume(pod api.Key, f api.Fields) (api.Key, bool) {
-	if pod.Kind != table.Name || !usesDockerDefaults(f) || IsOneOff(f) {
+	if pod.Kind != table.Name || IsOneOff(f) {
 		return api.Key{}, false
 	}
 
@@ -189,6 +189,11 @@ func provideImageVolume(o *lifecycle.Object, c lifecycle.Cluster) (lifecycle.Imp
 	}
 	edit.Fields, edit.Note = volume.NewImplicit(Owner(o), machine), "an image of "+o.Key.String()+" has a VOLUME"
 	return edit, hasImageDirectories(o, machine) && isReplica(o, c) && knowsImageVolumes(c)
+}
+
+// mayHaveImageDirectories reports whether any machine has made directories for the VOLUMEs of a pod's images, or has looked for them.
+func mayHaveImageDirectories(o *lifecycle.Object) bool {
+	return o.Results["container"].Outputs.Bool(fieldHasImageVolumes) || o.Results[StepImageVolumes].Phase != lifecycle.PhaseNever
 }
 
 // hasImageDirectories reports whether a pod's machine has made directories for the VOLUMEs of its images.

@@ -17,11 +17,14 @@ func (e *propagator) indexNeeds(t *tracked) {
 		e.table.users.remove(topic, t)
 		e.agenda.wakeTopic(topic)
 	}
-	if t.needs = nil; t.life == 0 || t.kind.Needs == nil {
+	t.needs, t.mayNeed = nil, ""
+	if t.life == 0 || t.kind.Needs == nil {
 		return
 	}
+
 	needs := append(t.kind.Needs(api.Key(t.ref), t.snap().Fields), pod.Mounted(t.snap())...)
 	if image, ok := pod.ImageVolume(api.Key(t.ref), t.snap().Fields); ok {
+		t.mayNeed = image.Name
 		needs = append(needs, lifecycle.Need{Key: image})
 	}
 	for _, need := range needs {

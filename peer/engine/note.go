@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer/engine/note"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
@@ -30,11 +31,19 @@ type loader struct {
 // noteOf returns the engine's current facts about an object, without decoding it.
 func (e *loader) noteOf(t *tracked) note.Note {
 	_, moved := e.router.moved[t.ref]
-	return note.Note{Life: t.life, Gone: t.gone, Moved: moved || t.indexed(), Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
+	return note.Note{Life: t.life, Gone: t.gone, Moved: moved || e.indexed(t), Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
 }
 
-// indexed reports whether an object is in an index that a note can't restore.
-func (t *tracked) indexed() bool { return t.needs != nil || t.unique != "" }
+// indexed reports whether others may look for an object in an index that a note can't restore.
+func (e *loader) indexed(t *tracked) bool {
+	if t.unique != "" {
+		return true
+	}
+	if t.mayNeed == "" || len(t.needs) > 1 {
+		return t.needs != nil
+	}
+	return e.table.objects[crdt.Ref(volume.Key(t.ref.Namespace, t.mayNeed))] != nil
+}
 
 // facts computes the correct note of an object from its folded state.
 func (e *loader) facts(t *tracked) note.Note {
@@ -43,7 +52,7 @@ func (e *loader) facts(t *tracked) note.Note {
 	if !ok {
 		return n
 	}
-	n.Life, n.Moved = lifeOf(o), e.router.routed(t) != [4]string{} || t.indexed()
+	n.Life, n.Moved = lifeOf(o), e.router.routed(t) != [4]string{} || e.indexed(t)
 	n.Placed, n.Reserved = e.table.placement(t)
 	n.Parent = t.snap().Fields.String(FieldParent)
 	return n
@@ -158,6 +167,7 @@ func (e *loader) seen(t *tracked) {
 		return
 	}
 	t.unseen = false
+	e.propagator.indexNeeds(t)
 	e.propagator.indexKin(t)
 	e.propagator.indexTerms(t)
 	e.propagator.indexVacating(t)

@@ -87,6 +87,7 @@ type tracked struct {
 	era      uint64
 	topics   []string
 	needs    []string // its topics in table.users
+	mayNeed  string   // the name of its image volume, which is among needs although most don't exist
 	unique   string   // its value in table.holders
 	asks     []string // machines about which it needs the voters' answers
 	kin      string   // its topic in table.kin

@@ -55,10 +55,10 @@ func (s *Sweeper) Run(ctx context.Context) error {
 // sweepOnce removes containers, then networks, and returns the reservations of the pods that stay.
 func (s *Sweeper) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservation, error) {
 	var asked error
-	holds := func(step string) func(string) bool {
+	holds := func(steps ...string) func(string) bool {
 		return func(id string) (kept bool) {
 			kept = true // unless the core says otherwise
-			asked = errors.Join(asked, s.Core.Query(ctx, func(c *peer.Core) { kept = c.Holds(id, step) }))
+			asked = errors.Join(asked, s.Core.Query(ctx, func(c *peer.Core) { kept = c.Holds(id, steps...) }))
 			return kept
 		}
 	}
@@ -67,7 +67,8 @@ func (s *Sweeper) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservati
 	if err := errors.Join(pods, s.Shares.Sweep(holds(pod.StepShares))); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.Volumes.Sweep(holds("container")), s.Runtime.SweepImageVolumes(holds(pod.StepImageVolumes))); err != nil {
+	hasImageVolumes := holds("container", pod.StepImageVolumes) // the first of these steps makes the directories
+	if err := errors.Join(s.Volumes.Sweep(holds("container")), s.Runtime.SweepImageVolumes(hasImageVolumes)); err != nil {
 		return nil, err
 	}
 	gone, err := s.Network.Sweep(ctx, holds("network"))
