@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"maps"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
@@ -24,7 +26,9 @@ func (e *supervisor) writeImplied(t *tracked, snap *lifecycle.Object, v *view) {
 		e.deleteLife(ch.Object, old.ID(), ch.Author, edit.Note)
 	case exists:
 		ch.Incarnation, ch.Parents = old.ID(), old.Heads()
-		ch.Ops = registry.Ops(api.Diff(api.Fields(old.Values()).Select(edit.Fields.Paths()...), edit.Fields))
+		patched := api.Fields(old.Values()).Clone()
+		maps.Copy(patched, edit.Fields)
+		ch.Ops = registry.Ops(api.Diff(old.Values(), patched))
 	case !edit.Delete:
 		ch.Ops = append([]crdt.Op{{Kind: crdt.OpCreate}}, registry.Ops(api.Diff(nil, edit.Fields))...)
 	}
