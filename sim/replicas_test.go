@@ -51,3 +51,15 @@ func TestSecondReplicaWithEmptyVolumesNeedsTheSpecsWord(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicasWithoutVolumesDoNotCountAsReplication(t *testing.T) {
+	const app = `replicas: 2, containers: {app: {image: "localhost/hello:1"}}`
+	m := newScenario(t, 1, appWith(app)).machines[0]
+	specs, err := m.core.Catalog().ParseYAML("specs", []byte(appWith(app+`, volumes: {data: {type: directory}}`)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, fault := m.core.Plan("user:alice", []peer.Edit{{Kind: peer.EditApply, Key: appKey, Fields: specs[0].Fields}}); fault == nil {
+		t.Error("two replicas get an empty volume each")
+	}
+}

@@ -22,7 +22,7 @@ func CheckReplicas(e lifecycle.Edited, beginsEmpty func(volume api.Key) bool) *a
 
 	hasReplicas := before.Replicas() > 1 || before.HasScaling() || before.Scale().HasMax()
 	isCopied := e.Before == nil && e.After.Has(fork.WorkloadMark) // its source has the replicas
-	if hasReplicas || isCopied {
+	if (hasReplicas && before.Pod().Volumes().Len() > 0) || isCopied {
 		return nil
 	}
 
