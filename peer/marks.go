@@ -8,11 +8,12 @@ import (
 	"starling.dev/starling/kinds/volume"
 )
 
-// A mark is a patch that records a volume's snapshot, and may ask for a restore. The same change set may also edit that volume,
-// directly or through its owner.
+// A mark is a patch that records a volume's snapshot, or by which a rollback asks for other data. The same change set may also edit that
+// volume, directly or through its owner.
 
 func isMark(e Edit) bool {
-	return e.Kind == EditPatch && volume.Is(e.Key) && e.Fields.Has(volume.FieldSnapshot)
+	asksForData := e.Undo && e.Fields.Has(volume.FieldRequest)
+	return e.Kind == EditPatch && volume.Is(e.Key) && (e.Fields.Has(volume.FieldSnapshot) || asksForData)
 }
 
 func cutMarks(edits []Edit) (marks, rest []Edit) {

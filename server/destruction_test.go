@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"os"
 	"path/filepath"
@@ -121,6 +122,34 @@ func TestADeletedProjectComesBackWithItsData(t *testing.T) {
 	s.bob.wantQuestion(s.request(shopSpecs...), shopData, shopSecret)
 	s.rollBack(&apiv1.RollbackRequest{Key: &apiv1.Key{Namespace: "shop"}})
 	s.wantIntact()
+}
+
+func TestADeletionIsUndoneAfterTheProjectWasCreatedAgain(t *testing.T) {
+	for _, byChangeSet := range []bool{false, true} {
+		s := newShop(t)
+		deletion := s.bob.write(confirmedDeletion(shopApp, shopData, shopSecret)).GetChangeSet()
+		again := s.request(shopSpecs...)
+		again.Confirmed = true
+		s.bob.write(again)
+
+		out, err := s.bob.Rollback(t.Context(), &apiv1.RollbackRequest{Key: &apiv1.Key{Namespace: "shop"}, To: "1"})
+		if said := fmt.Sprint(out.GetWarnings(), err); strings.Count(said, "`peer rollback "+deletion+"`") != 2 {
+			t.Errorf("the project's rollback says %s, want the remedy for the volume and the secret", said)
+		}
+
+		if byChangeSet {
+			s.rollBack(&apiv1.RollbackRequest{ChangeSet: deletion})
+		} else {
+			s.rollBack(&apiv1.RollbackRequest{Key: keyTo(shopData)})
+			s.rollBack(&apiv1.RollbackRequest{Key: keyTo(shopSecret)})
+		}
+		s.wantIntact()
+
+		if _, err := s.bob.Rollback(t.Context(), &apiv1.RollbackRequest{Key: keyTo(shopData)}); !client.Is(err, api.NotFound) {
+			t.Errorf("a second rollback of the volume gives %v, although it has that data already", err)
+		}
+		s.wantIntact()
+	}
 }
 
 func TestTheValuesOfADeletedSecretExpire(t *testing.T) {

@@ -50,6 +50,14 @@ func OfSet(c *peer.Core, set string, only []api.Key) (Change, *api.Error) {
 
 // OfObject returns the change that restores a revision of an object. If to is empty, that is the previous one.
 func OfObject(c *peer.Core, key api.Key, o *crdt.Object, to string) (Change, *api.Error) {
+	if d, isReplaced := Replaced(c, key); isReplaced && to == "" && len(o.Previous()) == 0 {
+		edit, fault := undoReplacement(c, key, d)
+		if fault != nil {
+			return Change{}, fault
+		}
+		return Change{Mode: admit.Exact, Message: "undo the deletion in change set " + SetOf(d.Rev)}.with([]peer.Edit{edit})
+	}
+
 	edit, name, fault := undoOne(key, o, to)
 	if fault != nil {
 		return Change{}, fault
@@ -160,6 +168,9 @@ func undoSet(c *peer.Core, set string, only []api.Key) ([]peer.Edit, *api.Error)
 					continue
 				}
 				edit, fault := Undo(key, o, rev)
+				if d, isReplaced := Replaced(c, key); isReplaced && d.Rev.Change == rev.Change {
+					edit, fault = undoReplacement(c, key, d)
+				}
 				if fault != nil {
 					return nil, fault
 				}
