@@ -77,6 +77,15 @@ func (f *following) wantRun(when string, build int) {
 	}
 }
 
+func TestTheFirstRunOfAJobGetsTheImageOfItsProject(t *testing.T) {
+	for _, tag := range []string{followedTag, builtTag} {
+		f := newFollowing(t, workloadOf("Job", "manual: true,", tag)+"\n---\n"+strings.Replace(workloadOf("Deployment", "", tag), "web", "db", 1))
+		f.runRounds(1)
+		f.pushes, f.build = 1, 1
+		f.wantRun("after its tag has moved", 0)
+	}
+}
+
 func TestAJobKeepsItsDigestUntilAnUpdate(t *testing.T) {
 	for _, tag := range []string{followedTag, builtTag} {
 		f := newFollowing(t, workloadOf("Job", "manual: true,", tag))

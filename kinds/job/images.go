@@ -12,7 +12,11 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// A revision keeps the digests that its first pod has got. All later pods get them, and so does a rollback to it.
+// A revision keeps the digests that its first pod has got. All later pods get them, and so does a rollback to it. A job that runs later
+// takes them from the deployments of its project, since its tags may move before its first run.
+
+// deploymentLoop is the loop that keeps the digests of a deployment.
+const deploymentLoop = "deployment"
 
 // imagesOf returns the digests of a job's revisions: the recorded ones, and those that its pods have got since.
 func imagesOf(o *lifecycle.Object, c lifecycle.Cluster) *digests.History {
@@ -29,7 +33,36 @@ func imagesOf(o *lifecycle.Object, c lifecycle.Cluster) *digests.History {
 	if o.Revisions.Restores > 0 {
 		history.Restore(podSpec(o.Fields), newest, int64(o.Revisions.Restores))
 	}
+	if RunsLater(o.Fields) {
+		spec := podSpec(o.Fields)
+		for _, container := range fields.PodSpec(spec).Containers().Keys() {
+			if source := digests.SourceOf(spec, container); history.Lookup(container, newest, source) == "" {
+				history.Record(container, newest, source, projectDigest(o.Key.Namespace, source, c))
+			}
+		}
+	}
 	return history
+}
+
+// RunsLater reports whether a job has a schedule, or is manual.
+func RunsLater(f api.Fields) bool { return f.Has("spec.schedule") || f.Bool("spec.manual") }
+
+// projectDigest returns the digest that a deployment of a namespace runs for a source, or "".
+func projectDigest(namespace string, source digests.Source, c lifecycle.Cluster) string {
+	for _, d := range c.Objects("Deployment") {
+		if d.Key.Namespace != namespace || d.Deleted {
+			continue
+		}
+		for _, container := range fields.PodSpec(d.Fields).Containers().Keys() {
+			if digests.SourceOf(d.Fields, container) != source {
+				continue
+			}
+			if digest := pod.KeptDigest(d.Status(), deploymentLoop, d.Revisions.Newest, d.Fields, container); digest != "" {
+				return digest
+			}
+		}
+	}
+	return ""
 }
 
 // latestFirst returns pods by the time at which they got their images.

@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	projects "starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/lifecycle"
@@ -51,7 +50,7 @@ func jobKey(namespace, name string) api.Key {
 }
 
 func runsOnce(c *peer.Core, key api.Key, spec api.Fields) bool {
-	return c.Catalog().Table(key.Kind).RunsToEnd && !projects.RunsLater(spec)
+	return c.Catalog().Table(key.Kind).RunsToEnd && !job.RunsLater(spec)
 }
 
 // hasRunBefore reports whether the current revision of a job has succeeded, and had ended before all backups among some copies.

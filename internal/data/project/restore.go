@@ -174,6 +174,10 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.Edits = append(r.Edits, edit)
 		return fault
 	}
+	if d, isReplaced := rollback.Replaced(r.core, key); isReplaced && edit.Kind != peer.EditDelete && d.Rev.Stamp > r.stamp {
+		r.Warnings = append(r.Warnings, rollback.ReplacedWarning(key, d))
+		return fault
+	}
 	if fault != nil || !rollback.ChangesSpec(r.core, edit) {
 		return fault
 	}
@@ -190,7 +194,7 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.warn("%s has changed since, and stays as it is; `peer rollback %[1]s --to %d` restores its values", key, edit.Restores)
 	case admit.Sealed(key), volume.Is(key) && exists:
 		r.warn("%s has changed since, and stays as it is; `peer history %[1]s` lists its own revisions", key)
-	case exists && seen.Kind.Table.RunsToEnd && !RunsLater(seen.Object.Fields) && job.Completed(seen.Object) && isOlder(edit, seen.Folded):
+	case exists && seen.Kind.Table.RunsToEnd && !job.RunsLater(seen.Object.Fields) && job.Completed(seen.Object) && isOlder(edit, seen.Folded):
 		r.keptJobs = append(r.keptJobs, seen.Object.Fields)
 		r.warn("%s stays, like the data that it may have migrated; `peer rollback %[1]s --to %d` runs the earlier one", key, edit.Restores)
 	default:

@@ -67,7 +67,7 @@ func (w workload) isJob() bool { return w.Kind.Table.RunsToEnd }
 // isStarted reports whether the revision makes a job run.
 func (w workload) isStarted() bool {
 	isRequested := slices.ContainsFunc(w.part.Ops, func(op crdt.Op) bool { return op.Path == job.FieldRun })
-	return !RunsLater(w.Object.Fields) && (isRequested || w.changesPods(w.part))
+	return !job.RunsLater(w.Object.Fields) && (isRequested || w.changesPods(w.part))
 }
 
 // changesPods reports whether a change of the workload reaches its pods. A new number of replicas, for one, does not.
@@ -75,9 +75,6 @@ func (w workload) changesPods(p Part) bool {
 	rollout := w.Kind.Rollout
 	return p.IsRev && (rollout == nil || slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return rollout.Covers(op.Path) }))
 }
-
-// RunsLater reports whether a spec is of a job that no change starts.
-func RunsLater(f api.Fields) bool { return f.Has("spec.schedule") || f.Bool("spec.manual") }
 
 // isIdle reports whether a person keeps a workload from running its newest spec in all pods.
 func (w workload) isIdle() bool {

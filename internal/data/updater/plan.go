@@ -80,7 +80,7 @@ func requested(c *peer.Core, key api.Key) (all group) {
 // wouldRepeatWork reports whether another image would start a job at once, or a single pod that has finished.
 func wouldRepeatWork(c *peer.Core, s *subject, o *lifecycle.Object) bool {
 	if s.kind.RunsToEnd {
-		return !project.RunsLater(o.Fields)
+		return !job.RunsLater(o.Fields)
 	}
 	return s.kind.HasContainers && pod.Finished(o, c.Cluster(nil))
 }

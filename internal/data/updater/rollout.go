@@ -112,7 +112,7 @@ func jobsOf(c *peer.Core, m move) (jobs []*lifecycle.Object) {
 
 	for _, o := range c.Objects("Job") {
 		hasTag := slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool { return update.Tag(o.Fields, name) == m.tag })
-		belongs := project.RunsLater(o.Fields) || slices.Contains(awaited, o.Key)
+		belongs := job.RunsLater(o.Fields) || slices.Contains(awaited, o.Key)
 		if o.Key.Namespace == behind[0].Namespace && !o.Deleted && hasTag && belongs {
 			jobs = append(jobs, o)
 		}

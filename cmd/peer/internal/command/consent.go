@@ -18,7 +18,7 @@ type consent struct{ agreed, now bool }
 
 // AddYesFlag gives --yes to a command that writes through [Parts.AskingPeer] or [Parts.WithConsent].
 func (c *Parts) AddYesFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&c.consent.agreed, "yes", "y", false, "don't ask before data is deleted, or a deleted volume or secret is created again")
+	cmd.Flags().BoolVarP(&c.consent.agreed, "yes", "y", false, "don't ask before data is deleted, or a deleted name is used again")
 }
 
 // AddDeletionFlags is like [Parts.AddYesFlag], and also adds --now.
