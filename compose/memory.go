@@ -43,6 +43,12 @@ func memoryOf(inventory api.Fields) memory {
 	}
 }
 
+// wasSet reports whether a variable whose stored value is "" was empty, as opposed to not set.
+func (m memory) wasSet(name string) bool {
+	_, hasSource := m.sources[name]
+	return hasSource
+}
+
 func (m memory) addTo(inventory api.Fields) {
 	if len(m.plain) > 0 {
 		inventory[config.InventoryVariables] = api.Str(encodeMap(m.plain))
@@ -117,7 +123,8 @@ func (r recording) recordAbsent(name string) {
 	}
 
 	r.memory.plain[name] = ""
-	if old, _ := r.vars.stored.value(name); old != "" {
+	old, _ := r.vars.stored.value(name)
+	if old != "" || (r.vars.emptyDiffers[name] && r.vars.stored.wasSet(name)) {
 		r.note("%s changes, since it is no longer set", name)
 	}
 }
@@ -235,11 +242,12 @@ func (r recording) putEntry(name, key, value string) {
 // noteChange names a variable that gets another value. The peer compares those that stay in the secret.
 func (r recording) noteChange(name, value string, isSealed bool) {
 	old, isStored := r.vars.stored.value(name)
+	isSame := old == value && (value != "" || !r.vars.emptyDiffers[name] || r.vars.stored.wasSet(name))
 	switch {
-	case !r.vars.stored.isDeployed || describesComputer(name) || old == value || (isSealed && old == referenceTo(name)):
+	case !r.vars.stored.isDeployed || describesComputer(name) || isSame || (isSealed && old == referenceTo(name)):
 	case !isStored:
 		r.note("%s is stored for the first time", name)
-	case r.vars.reveal(old) != value:
+	case value == "" || r.vars.reveal(old) != value:
 		r.note("%s changes", name)
 	}
 }

@@ -89,6 +89,7 @@ func (v *variables) passOn(service string, env types.MappingWithEquals) {
 		}
 
 		o := origin{template: "${" + name + "}", Origin: envfile.Origin{Uses: []string{name}}}
+		v.emptyDiffers[name] = true
 		if text, set := v.lookUp(name); set {
 			env[name] = &text
 		} else {

@@ -65,7 +65,7 @@ func (v *variables) recall(name string, hasDefault bool) (string, bool) {
 func (v *variables) storedValue(name string, hasDefault bool) (value string, counts bool) {
 	from := v.stored.sources[name]
 	value, isStored := v.stored.value(name)
-	isCredential := value != "" && (from.Credential || reference.MatchString(value) || hasPassword(value))
+	isCredential := value != "" && (from.Credential || reference.MatchString(value) || looksLikeCredential(name, value))
 	before, wasReplaced := v.stored.value(beforeKey(name))
 
 	switch {

@@ -140,9 +140,9 @@ func TestWhichValueAVariableHas(t *testing.T) {
 		"what only the shell has given stays": {"${TAG}", []step{
 			{shell("TAG=7"), "7", ""}, {shell("TAG=8"), "8", "TAG changes"}, {ci, "8", ""}, {withEnv("A=1"), "8", ""},
 		}},
-		"an empty shell replaces nothing": {"${SESSION_KEY}/${DSN:-none}", []step{
-			{shell("SESSION_KEY=hidden DSN=x"), "hidden/x", ""}, {shell("SESSION_KEY= DSN="), "hidden/x", "SESSION_KEY is not set, and keeps"},
-			{both("DSN=y", "DSN="), "hidden/y", "DSN changes"},
+		"an empty shell replaces nothing": {"${SESSION_KEY}/${HOST:-none}", []step{
+			{shell("SESSION_KEY=hidden HOST=x"), "hidden/x", ""}, {shell("SESSION_KEY= HOST="), "hidden/x", "SESSION_KEY is not set, and keeps"},
+			{both("HOST=y", "HOST="), "hidden/y", "HOST changes"},
 		}},
 		"a stored value meets a demand": {"${A_KEY:?}", []step{{shell("A_KEY=hidden"), "hidden", ""}, {shell("A_KEY="), "hidden", ""}}},
 	})

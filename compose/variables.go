@@ -64,6 +64,8 @@ type variables struct {
 	given  map[string]string // for variables without a value: an answer, or a reference to a generated value
 	// unset holds the variables that are empty because they are not set, if they are meant as variables.
 	unset map[string]bool
+	// emptyDiffers holds the variables that give another result at some place if they are empty than if they are not set.
+	emptyDiffers map[string]bool
 	// settings has the new entries for store.settings that are no values of variables.
 	settings map[string]string
 
@@ -104,7 +106,8 @@ func newVariables(project *Project, home string) variables {
 		blank: map[string]bool{}, lines: map[string]line{}, read: map[string]bool{},
 		used: map[string]string{}, kept: map[string]bool{}, absent: map[string]bool{}, varies: map[string]bool{},
 		given: map[string]string{}, unset: map[string]bool{}, settings: map[string]string{}, origins: map[entry]origin{},
-		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
+		emptyDiffers: map[string]bool{},
+		secretSet:    secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
 }
 
@@ -165,6 +168,9 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 
 // valueIn returns the value of a variable that a text names.
 func (v *variables) valueIn(text, name string, lookUp template.Mapping) (string, bool) {
+	if strings.Contains(text, "{"+name+"-") || strings.Contains(text, "{"+name+"+") {
+		v.emptyDiffers[name] = true
+	}
 	if value, set := lookUp(name); set {
 		value = v.use(name, value)
 		if value != "" && confidential(name) && !reference.MatchString(value) {
