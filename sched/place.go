@@ -55,6 +55,8 @@ type Need struct {
 	Slot   int
 	// Kin describes the pods to stay away from if possible. Optional.
 	Kin Kin
+	// Together puts the pod beside its siblings if possible. It overrides Spread and Kin.
+	Together bool
 	// Refused maps machines that refused the pod in this generation to their reasons.
 	Refused map[string]string
 	// RefusedFor has the codes of these reasons. The default is [RefusedBefore].
@@ -109,7 +111,12 @@ func Place(need Need, machines []Machine) Placement {
 		}
 		fitting = append(fitting, m)
 	}
-	if len(fitting) > 0 {
+	switch {
+	case len(fitting) == 0:
+	case need.Together:
+		need.Slot = 0 // siblings that are placed at the same moment choose alike
+		p.Machine = choose(need, fewest(fitting, func(m *Machine) int { return -m.Siblings })).Name
+	default:
 		fitting, need.Slot = emptiestZone(need, machines, fitting)
 		p.Machine = choose(need, amongKin(need.Kin, machines, fitting)).Name
 	}

@@ -216,8 +216,8 @@ func (d deriver) noSpare(replicas int) string {
 		name := m.Key.Name
 		return !taken[name] && c.Belongs(name) && pod.Suits(m, o.Fields) && pod.Barred(c, o.Key.Namespace, o.Fields, name) == ""
 	}
-	followsVolumes := pod.HasVolumes(o.Fields)
-	if reason == "" || (!followsVolumes && slices.ContainsFunc(c.Objects("Machine"), isSpare)) {
+	followsData := pod.HasVolumes(o.Fields) || pod.CommonMachine(o, o, c) != ""
+	if reason == "" || (!followsData && slices.ContainsFunc(c.Objects("Machine"), isSpare)) {
 		return ""
 	}
 	return reason

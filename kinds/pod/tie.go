@@ -7,6 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/stepview"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
@@ -58,21 +60,59 @@ func (Pods) Ties(c lifecycle.Cluster, key api.Key) bool {
 	})
 }
 
-// tiedTo returns the machine on which a pod without volumes has to stay, or "". The tie ends if a person rules that machine out.
+// SharesMachine reports whether the pods of a spec belong on one machine, since they are tied and don't ask for several.
+func SharesMachine(f api.Fields) bool {
+	return len(TiedBy(f)) > 0 && !HasVolumes(f) && !WantsSeveralMachines(f)
+}
+
+// WantsSeveralMachines reports whether a spec puts its pods on different machines, so that each means the paths of its own.
+func WantsSeveralMachines(f api.Fields) bool {
+	return fields.DeploymentSpec(f).PerMachine() || f.Has(fieldApart) || f.Has("spec.spread")
+}
+
+// tiedTo returns the machine on which a pod without volumes has to stay, or "". That is its last one, or else that of its siblings.
 func tiedTo(o *lifecycle.Object, c lifecycle.Cluster) string {
 	if len(TiedBy(o.Fields)) == 0 || HasVolumes(o.Fields) {
 		return ""
 	}
+	if name := lastHost(o, c); tieHolds(o, c, name) {
+		return name
+	}
 
-	name := lastHost(o, c)
+	if parent, ok := deploymentOf(o, c); ok {
+		return CommonMachine(o, parent, c)
+	}
+	return ""
+}
+
+// tieHolds reports whether a pod's tie to a machine still counts. It ends if a person rules that machine out.
+func tieHolds(o *lifecycle.Object, c lifecycle.Cluster, name string) bool {
 	m, ok := c.Object(api.Key{Kind: "Machine", Name: name})
 	if !ok || !c.Belongs(name) || !Suits(m, o.Fields) || Barred(c, o.Key.Namespace, o.Fields, name) != "" {
+		return false
+	}
+	return !maintenance.Drained(c, name) || maintenance.Parks(c, name, o)
+}
+
+// CommonMachine returns the machine that has the files of a deployment's pods, and so gets each further one, such as o. That may also be
+// the deployment itself. It returns "" if there are no such files, or if the pods have written on several machines.
+func CommonMachine(o, deployment *lifecycle.Object, c lifecycle.Cluster) string {
+	if !SharesMachine(o.Fields) {
 		return ""
 	}
-	if maintenance.Drained(c, name) && !maintenance.Parks(c, name, o) {
+
+	var homes []string
+	for _, status := range tieRecords(deployment, c) {
+		for _, name := range TiedMachines(status) {
+			if !slices.Contains(homes, name) && tieHolds(o, c, name) {
+				homes = append(homes, name)
+			}
+		}
+	}
+	if len(homes) != 1 || features.Behind(c, features.Retention) != "" { // an earlier release would wait for a surge pod with a host port
 		return ""
 	}
-	return name
+	return homes[0]
 }
 
 // lastHost returns the machine that last ran a pod, or an earlier pod of its slot; "" if none has.
@@ -85,13 +125,26 @@ func lastHost(o *lifecycle.Object, c lifecycle.Cluster) string {
 		return ""
 	}
 
-	status := parent.Results["pods"].Outputs
-	for _, machine := range status.Keys(maintenance.FieldTies) {
-		if slices.Contains(status.Strings(api.Child(maintenance.FieldTies, machine)), o.Fields[fieldSlot]) {
-			return machine
+	for _, status := range tieRecords(parent, c) {
+		for _, machine := range TiedMachines(status) {
+			if slices.Contains(status.Strings(api.Child(maintenance.FieldTies, machine)), o.Fields[fieldSlot]) {
+				return machine
+			}
 		}
 	}
 	return ""
+}
+
+// tieRecords returns the statuses that have the ties of a deployment, its own first. Directories outlast a deletion, so the ties of
+// its deleted namesake count until it has its own. They go on counting if they are to several machines, since slots start one by one.
+func tieRecords(deployment *lifecycle.Object, c lifecycle.Cluster) []api.Fields {
+	own := deployment.Results["pods"].Outputs
+	earlier := stepview.DeletedOutputs(c, deployment.Key, "pods")
+	i := slices.IndexFunc(earlier, func(status api.Fields) bool { return len(TiedMachines(status)) > 0 })
+	if i >= 0 && (len(TiedMachines(own)) == 0 || len(TiedMachines(earlier[i])) > 1) {
+		return []api.Fields{own, earlier[i]}
+	}
+	return []api.Fields{own}
 }
 
 // isParkedOn reports whether a pod would stop on a machine, instead of leaving it. A pod with volumes does as they do.
@@ -105,10 +158,12 @@ func isParkedOn(o *lifecycle.Object, machine string, c lifecycle.Cluster) bool {
 	})
 }
 
-// keepTied rules out all machines but that of a tied pod, and one that a person has chosen for it.
+// keepTied rules out all machines but that of a tied pod, and one that a person has chosen for it. Until one of them has
+// run, siblings seek each other.
 func keepTied(o *lifecycle.Object, c lifecycle.Cluster, need *sched.Need, machines []sched.Machine) {
 	home := tiedTo(o, c)
 	if home == "" {
+		need.Together = SharesMachine(o.Fields)
 		return
 	}
 

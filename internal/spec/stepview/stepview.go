@@ -21,6 +21,7 @@ type Complete interface {
 	lookup.Indexer
 	Levels
 	Leases
+	Past
 }
 
 // Levels is the part of a cluster that saves reading all machines.
@@ -33,6 +34,12 @@ type Levels interface {
 type Leases interface {
 	// Lapsed reports whether a pod's guard has stopped its containers, since a lease has run out.
 	Lapsed(podID string) bool
+}
+
+// Past is the part of a view that knows the deleted incarnations of a name.
+type Past interface {
+	// DeletedOutputs returns the last outputs of a step in each of them, newest first. They must not be modified.
+	DeletedOutputs(key api.Key, step string) []api.Fields
 }
 
 // Advisor is the part of a view that has conclusions from measurements. A view without it gives no advice.
@@ -51,6 +58,14 @@ func UpToDate(v lifecycle.View) bool {
 func Lapsed(v lifecycle.View, podID string) bool {
 	leases, ok := v.(Leases)
 	return ok && leases.Lapsed(podID)
+}
+
+// DeletedOutputs calls [Past]. Without that it returns none.
+func DeletedOutputs(v lifecycle.View, key api.Key, step string) []api.Fields {
+	if past, ok := v.(Past); ok {
+		return past.DeletedOutputs(key, step)
+	}
+	return nil
 }
 
 // Others returns the view's [lifecycle.Others]. Without that, every object counts as up, so a pod waits for no requirement.
