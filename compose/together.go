@@ -31,7 +31,7 @@ type sharer struct {
 	key    api.Key
 	fields api.Fields
 	paths  map[string]bool // whether it writes there
-	// isDormant means that its service is not selected. It counts as it is deployed, and stays so.
+	// isDormant means that its service is not selected, or is in another project. It counts as it is deployed, and stays so.
 	isDormant bool
 	// hosts lists the machines on which it runs, or last ran.
 	hosts []string
@@ -39,7 +39,7 @@ type sharer struct {
 
 func newSharer(key api.Key, f api.Fields) *sharer {
 	s := &sharer{key: key, fields: f, paths: map[string]bool{}}
-	if f.Bool("spec.perMachine") || f.Has("spec.apart") { // the files ask for several machines
+	if pod.WantsSeveralMachines(f) {
 		return s
 	}
 
@@ -74,7 +74,12 @@ func (s *sharer) sharesWith(other *sharer) bool {
 	return false
 }
 
-// sharingGroups returns the sets of workloads that have to be on one machine. The replicas of one count too.
+// needsConstraint reports whether several pods of a workload write before any has tied it to a machine. The runs of a job tie nothing.
+func (s *sharer) needsConstraint() bool {
+	return s.writes() && (s.isJob() || s.fields.Int("spec.replicas") > 1)
+}
+
+// sharingGroups divides workloads into the sets that have to be on one machine.
 func sharingGroups(all []*sharer) (groups [][]*sharer) {
 	taken := map[*sharer]bool{}
 	for _, first := range all {
@@ -92,9 +97,7 @@ func sharingGroups(all []*sharer) (groups [][]*sharer) {
 				}
 			}
 		}
-		if len(group) > 1 || (first.writes() && first.fields.Int("spec.replicas") > 1) {
-			groups = append(groups, group)
-		}
+		groups = append(groups, group)
 	}
 	return groups
 }
@@ -124,20 +127,30 @@ func (p *Project) keepTogether(ctx context.Context, c Store) error {
 		all = append(all, s)
 	}
 
+	foreign, err := foreignSharers(ctx, c, p.Namespace)
+	if err != nil {
+		return err
+	}
 	for _, group := range sharingGroups(all) {
-		if err := p.placeGroup(ctx, c, group); err != nil {
+		neighbours := neighboursOf(group, foreign)
+		if len(group)+len(neighbours) == 1 && !group[0].needsConstraint() {
+			continue
+		}
+		if err := p.placeGroup(ctx, c, group, neighbours); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *Project) placeGroup(ctx context.Context, c Store, group []*sharer) error {
+// placeGroup puts a group on one machine, if possible that of its neighbours in other projects.
+func (p *Project) placeGroup(ctx context.Context, c Store, group, neighbours []*sharer) error {
+	all := slices.Concat(group, neighbours)
 	machines, err := c.Machines(ctx, &apiv1.MachinesRequest{})
 	if err != nil {
 		return err
 	}
-	if err := p.findHosts(ctx, c, group, machines.GetMachines()); err != nil {
+	if err := findHosts(ctx, c, all, machines.GetMachines()); err != nil {
 		return err
 	}
 	limits, err := get(ctx, c, namespace.Key(p.Namespace))
@@ -145,15 +158,14 @@ func (p *Project) placeGroup(ctx context.Context, c Store, group []*sharer) erro
 		return err
 	}
 
-	var names []string
-	for _, s := range group {
-		names = append(names, s.key.Name)
-	}
-	machine, obstacle := p.chooseMachine(group, machines.GetMachines(), limits.GetFields())
+	machine, obstacle := p.chooseMachine(all, machines.GetMachines(), limits.GetFields())
 	if machine == "" {
 		p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.volumes: the pods of %s share a path, but each sees that of its own machine, "+
 			"since %s; put the files on one machine, and give each service the constraint node.hostname == NAME",
-			names[0], strings.Join(names, ", "), obstacle))
+			group[0].key.Name, p.namesOf(all), obstacle))
+		if len(neighbours) > 0 && (len(group) > 1 || group[0].needsConstraint()) {
+			return p.placeGroup(ctx, c, group, nil)
+		}
 		return nil
 	}
 
@@ -166,18 +178,27 @@ func (p *Project) placeGroup(ctx context.Context, c Store, group []*sharer) erro
 			s.fields["spec.onLoss"] = api.Str(pod.LossWait)
 		}
 	}
-	p.note("the pods of %s share a path of their machine, so they run on %s", strings.Join(names, ", "), machine)
+	p.note("the pods of %s share a path of their machine, so they run on %s", p.namesOf(all), machine)
+	p.noteStragglers(neighbours, machine)
 	return nil
 }
 
-// findHosts fills in the hosts of some workloads. Machines that have left the cluster don't count.
-func (p *Project) findHosts(ctx context.Context, c Cluster, group []*sharer, machines []*apiv1.MachineInfo) error {
-	pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: p.Namespace})
-	if err != nil {
-		return err
-	}
-
+// namesOf lists some workloads for a message.
+func (p *Project) namesOf(group []*sharer) string {
+	var names []string
 	for _, s := range group {
+		names = append(names, strings.TrimPrefix(s.key.Namespace+"/"+s.key.Name, p.Namespace+"/"))
+	}
+	return strings.Join(names, ", ")
+}
+
+// findHosts fills in the hosts of some workloads. Machines that have left the cluster don't count.
+func findHosts(ctx context.Context, c Cluster, group []*sharer, machines []*apiv1.MachineInfo) error {
+	for _, s := range group {
+		pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: s.key.Namespace})
+		if err != nil {
+			return err
+		}
 		deployed, err := get(ctx, c, s.key)
 		if err != nil {
 			return err
