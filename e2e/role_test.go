@@ -107,7 +107,11 @@ func TestImageVolumeOutlastsItsPod(t *testing.T) {
 	applyOn("m2")
 	c.must(t, 1, "cp", key+":/data/in-volume", file)
 
-	c.must(t, 1, "delete", key)
+	const mounting = `{kind: Deployment, name: keeping, spec: {volumes: {data: {type: directory}},
+  containers: {app: {image: "localhost/keeping:1", mounts: {data: {path: /data}}}}}}`
+	says(t, c.ask(t, 1, mounting, "apply", "-f", "-").String(), "will not find its files in /data")
+
+	says(t, c.ask(t, 1, "", "delete", key).String(), kept+" has the files")
 	c.must(t, 1, "wait", key, "--for", "deleted")
 	applyOn("m2")
 	c.must(t, 1, "cp", key+":/data/in-volume", file)

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
 )
 
 // Values of spec.containers.*.probes.*.fromImage.
@@ -75,6 +76,18 @@ func unmounted(c containerView, volumes []string) (list []string) {
 		}
 	}
 	return list[:min(len(list), 16)]
+}
+
+// CoveredImageVolumes returns the VOLUMEs that a pod's containers use without a mount, and at which a spec mounts something.
+func CoveredImageVolumes(o *lifecycle.Object, spec api.Fields) (paths []string) {
+	for name, status := range containerStatuses(o.Results["container"].Outputs).All() {
+		for _, dir := range status.Unmounted() {
+			if hasMountFor(containersOf(spec).Get(name), dir) {
+				paths = append(paths, dir)
+			}
+		}
+	}
+	return paths
 }
 
 // hasMountFor reports whether a container has a mount at or above a directory, or one without a config or secret below it.

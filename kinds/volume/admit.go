@@ -86,6 +86,10 @@ func shrunkVolumes(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 
 // emptyVolumes warns if an edit creates a volume while one with a similar name holds data that nothing uses.
 func emptyVolumes(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
+	if r.After.Bool(FieldImplicit) { // only a fork or a rollback applies one, with its data
+		return nil
+	}
+
 	created := []lifecycle.Need{{Key: r.Key}}
 	if !Is(r.Key) {
 		created = slices.DeleteFunc(d.Needs(r.Key, r.After), func(n lifecycle.Need) bool { return n.Fields == nil || n.Slot > 0 })
@@ -105,6 +109,20 @@ func emptyVolumes(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 		if len(unused) > 0 {
 			list = append(list, fmt.Sprintf("%s begins empty, and no pod uses the data in %s; to continue with that, keep the old name",
 				need.Key, strings.Join(unused[:min(len(unused), 3)], ", ")))
+		}
+	}
+	return list
+}
+
+// WarnOfDeletion warns if the deletion of a workload starts the last day of an implicit volume with files.
+func WarnOfDeletion(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
+	if !r.Deletes {
+		return nil
+	}
+	for _, v := range WithImageFiles(d.Cluster, r.Key) {
+		if !slices.ContainsFunc(d.Edits, func(e lifecycle.Edited) bool { return e.Key == v.Key }) {
+			const format = "%s has the files in the VOLUME of an image, and is deleted in 24 hours, unless %s returns"
+			list = append(list, fmt.Sprintf(format, v.Key, r.Key))
 		}
 	}
 	return list

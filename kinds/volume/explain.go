@@ -88,8 +88,12 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 // ofUnused returns the hints about a volume that nothing needs.
 func ofUnused(o *lifecycle.Object) (list []finding.Finding) {
 	if owner := fields.VolumeSpec(o.Fields).Owner(); owner != "" { // the data may be the only copy, so the remedy has no command
+		end := "a person deletes it"
+		if Of(o).Implicit() {
+			end = "a day after the deletion of " + owner
+		}
 		list = append(list, finding.Hint(volumeKept,
-			fmt.Sprintf("%s has outlived its pod of %s, and keeps its data and its space until a person deletes it", o.Key, owner),
+			fmt.Sprintf("%s has outlived its pod of %s, and keeps its data and its space until %s", o.Key, owner, end),
 			finding.Advise("Keep it if that pod may return, as after scaling up or undoing a rename: the pod continues with this data.")))
 	}
 	if fields.VolumeSpec(o.Fields).Backup().HasSchedule() {

@@ -43,6 +43,16 @@ func IsEmpty(o *lifecycle.Object) bool {
 	return codec.Decode[inspectStatus](o.Results[stepInspect].Outputs).Empty
 }
 
+// WithImageFiles returns the implicit volumes of a workload that may have files.
+func WithImageFiles(c lifecycle.Cluster, owner api.Key) (list []*lifecycle.Object) {
+	for _, o := range c.Objects(table.Name) {
+		if !o.Deleted && o.Fields.Bool(FieldImplicit) && o.Fields.String(FieldOwner) == owner.String() && !IsEmpty(o) {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
 // NewImplicit returns the fields of a new implicit volume on a machine.
 func NewImplicit(owner, machine string) api.Fields {
 	return api.Fields{

@@ -32,6 +32,28 @@ func (r Request) beginnings(c *peer.Core, e peer.Edit) (list []string) {
 			list = append(list, fmt.Sprintf(format, e.Key))
 		}
 	}
+	return append(list, hiddenFiles(c, e)...)
+}
+
+// hiddenFiles returns a line for each VOLUME of an image whose files a new mount would hide from their program.
+func hiddenFiles(c *peer.Core, e peer.Edit) (list []string) {
+	if !c.Catalog().Table(e.Key.Kind).IsWorkload() {
+		return nil
+	}
+
+	cluster := c.Cluster(nil)
+	for _, v := range volume.WithImageFiles(cluster, e.Key) {
+		for _, user := range cluster.Users(v.Key) {
+			if !pod.WaitsForImageVolume(user, cluster) { // the files are disposable
+				continue
+			}
+			for _, dir := range pod.CoveredImageVolumes(user, e.Fields) {
+				const format = "%s will not find its files in %s any more, since a new mount hides them; they stay in %s. " +
+					"To keep using them, save them with `peer cp` first, and copy them back afterwards"
+				list = append(list, fmt.Sprintf(format, e.Key, dir, v.Key))
+			}
+		}
+	}
 	return list
 }
 

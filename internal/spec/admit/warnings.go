@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -32,6 +33,7 @@ func Warnings(c lifecycle.Cluster, edits []peer.Edit, used func(api.Key) (int64,
 	var list []string
 	for _, e := range d.Edits {
 		if e.After == nil {
+			list = append(list, volume.WarnOfDeletion(d, e)...)
 			continue
 		}
 
