@@ -64,7 +64,11 @@ func (n *volumeDir) atRest(name string, k Known) (*record.Data, error) {
 	if d == nil {
 		return nil, notAside(name)
 	}
-	if role := k.role(d); (role != record.Copy && !role.IsUnused()) || len(d.Users) > 0 || n.disk(d).isPaired() {
+	role := k.role(d)
+	if role.IsUnused() && len(d.Users) > 0 {
+		return nil, api.Errorf(api.Invalid, "a pod that used that data is still stopping; try again in a moment")
+	}
+	if (role != record.Copy && !role.IsUnused()) || len(d.Users) > 0 || n.disk(d).isPaired() {
 		const format = "that data is incomplete or in use (%s); choose a copy, a snapshot, or data that was set aside"
 		return nil, api.Errorf(api.Invalid, format, role)
 	}

@@ -146,6 +146,10 @@ func failedSend(volumes []*apiv1.ObjectState, machine string) string {
 
 // moveEdit returns the edit that moves the volume to a machine.
 func (v Volume) moveEdit(ctx context.Context, machine string) (*apiv1.Edit, error) {
+	if machine == "" {
+		return nil, fmt.Errorf("name the machine that %s moves to", v.Key)
+	}
+
 	s, err := v.state(ctx)
 	if err == nil {
 		_, err = v.Peer.Status(ctx, &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Machine", Name: machine}})
