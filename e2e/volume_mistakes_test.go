@@ -55,5 +55,6 @@ func TestMistakesWithVolumes(t *testing.T) {
 
 	c.must(t, 1, "machine", "resume", "m2")
 	c.moveTo(t, "db-data", "m2")
-	says(t, c.ask(t, 1, "", "machine", "remove", "m2").String(), "the data of volume/db-data is on m2")
+	refuses(t, c.ask(t, 1, "", "machine", "remove", "m2"), "volume/db-data will be cut off", "add --yes")
+	says(t, c.ask(t, 1, "", "machine", "remove", "m2", "--yes").String(), "the data of volume/db-data is on m2")
 }

@@ -6201,6 +6201,7 @@ type RemoveMachineRequest struct {
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Self          bool                   `protobuf:"varint,3,opt,name=self,proto3" json:"self,omitempty"` // leave
 	Author        string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	Confirmed     bool                   `protobuf:"varint,5,opt,name=confirmed,proto3" json:"confirmed,omitempty"` // as in ApplyRequest; another machine that runs and has the data of volumes needs it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6261,6 +6262,13 @@ func (x *RemoveMachineRequest) GetAuthor() string {
 		return x.Author
 	}
 	return ""
+}
+
+func (x *RemoveMachineRequest) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
 }
 
 type RemoveMachineResponse struct {
@@ -12104,12 +12112,13 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\x12\x16\n" +
 	"\x06member\x18\x04 \x01(\bR\x06member\x12\x12\n" +
-	"\x04call\x18\x05 \x01(\tR\x04call\"n\n" +
+	"\x04call\x18\x05 \x01(\tR\x04call\"\x8c\x01\n" +
 	"\x14RemoveMachineRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04self\x18\x03 \x01(\bR\x04self\x12\x16\n" +
-	"\x06author\x18\x04 \x01(\tR\x06author\">\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\x12\x1c\n" +
+	"\tconfirmed\x18\x05 \x01(\bR\tconfirmed\">\n" +
 	"\x15RemoveMachineResponse\x12%\n" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"B\n" +
 	"\x14DemoteMachineRequest\x12\x12\n" +

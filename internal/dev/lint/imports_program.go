@@ -106,7 +106,7 @@ func serverRules() []Rule {
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
-			"internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "kinds/features", "peer",
+			"internal/data/destruction", "internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "kinds/features", "peer",
 		}},
 		{Of: "server/internal/oneoff", Own: []string{
 			"api", "internal/auth/access", "internal/diagnose/inspect", "internal/logs", "internal/machine/sources", "internal/spec/wire",

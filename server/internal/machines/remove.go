@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
@@ -29,11 +30,13 @@ func (r Roster) Remove(ctx context.Context, req *apiv1.RemoveMachineRequest) (*a
 	var record audit.Record
 	prepare := func(c *peer.Core) (fault *api.Error) {
 		out.View = sources.View(c)
-		if remove.Machine, fault = machineToRemove(c, req); fault == nil {
-			remove.Cut = c.CutOf(remove.Machine)
-			record = audit.Of(audit.Removal, api.Key{Kind: "Machine", Name: c.NameOf(remove.Machine)}, remove.Reason)
+		if remove.Machine, fault = machineToRemove(c, req); fault != nil {
+			return fault
 		}
-		return fault
+
+		remove.Cut = c.CutOf(remove.Machine)
+		record = audit.Of(audit.Removal, api.Key{Kind: "Machine", Name: c.NameOf(remove.Machine)}, remove.Reason)
+		return destruction.Consent{Confirmed: req.GetConfirmed() || req.GetSelf()}.Require(destruction.OfRemoval(c, req.GetName()))
 	}
 	if err := r.Read(ctx, prepare); err != nil {
 		return nil, err

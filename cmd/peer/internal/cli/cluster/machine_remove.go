@@ -21,7 +21,6 @@ import (
 
 func machineRemoveCommand(c *command.Parts) *cobra.Command {
 	var reason string
-	var agreed bool
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a machine permanently",
 		Long: "Revoke a machine's key. The cluster ignores the machine from now on, and its pods run elsewhere. Pods that have\n" +
@@ -38,7 +37,8 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 			}
 			homes, _ := volumes.HomesOn(cmd.Context(), c.Conn.Peer(), name) // only for the warnings
 			secrets := rotationAdvice(cmd.Context(), c, name)
-			if !agreed && c.Term.HasTerminal() && mayManage(cmd.Context(), c) {
+			asks := !c.Agreed() && c.Term.HasTerminal() && mayManage(cmd.Context(), c)
+			if asks {
 				if err := askToRemove(cmd.Context(), c, name, homes, secrets); err != nil {
 					return err
 				}
@@ -46,7 +46,12 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 			}
 
 			req := &apiv1.RemoveMachineRequest{Name: name, Reason: reason, Author: c.Conn.Author()}
-			done, err := c.Conn.Peer().RemoveMachine(cmd.Context(), req)
+			var done *apiv1.RemoveMachineResponse
+			err := c.WithConsent(cmd.Context(), func(confirmed bool) (err error) {
+				req.Confirmed = asks || confirmed
+				done, err = c.Conn.Peer().RemoveMachine(cmd.Context(), req)
+				return err
+			})
 			if err != nil {
 				return err
 			}
@@ -60,7 +65,8 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, which the machine's log and peer why show")
-	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "don't ask. Without a terminal, the command never does")
+	c.AddYesFlag(cmd)
+	cmd.Flag("yes").Usage = "don't ask. Without a terminal, a machine that runs and has the data of volumes needs this"
 	return cmd
 }
 
