@@ -19,7 +19,7 @@ import (
 // values that it would get with all variables set. A value that is written as it is deployed needs none.
 func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 	p.deployed = map[string]api.Fields{}
-	if len(p.vars.stored.names) == 0 {
+	if !p.vars.stored.isDeployed && len(p.vars.stored.names) == 0 {
 		return nil
 	}
 
@@ -93,6 +93,9 @@ func (p *conversion) staysWhole(at entry, text, deployed string, isSelected bool
 	v, o := &p.vars, p.vars.origins[at]
 	unknown := v.unknown(o.Uses)
 	isWhole := slices.ContainsFunc(referredTo(deployed), func(name string) bool { return strings.Contains(name, ".") })
+	for _, name := range o.Uses {
+		v.inWholes[name] = v.inWholes[name] || isWhole
+	}
 	if len(unknown) == 0 || !isWhole || v.reveal(text) == v.reveal(deployed) {
 		return false, nil
 	}

@@ -315,6 +315,9 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 		if err != nil && (bool(f.Required) || !errors.Is(err, fs.ErrNotExist)) {
 			return nil, err
 		}
+		if err != nil {
+			p.vars.missingFiles[s.Name] = append(p.vars.missingFiles[s.Name], f.Path)
+		}
 	}
 
 	for name, from := range r.Origins {

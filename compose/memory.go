@@ -79,7 +79,13 @@ func (p *conversion) remember() {
 	maps.Copy(p.memory.sources, old.sources)
 
 	r := recording{conversion: p, settings: maps.Clone(old.settings())}
-	maps.Copy(r.settings, v.settings)
+	for _, key := range v.unneeded {
+		p.memory.plain[key] = ""
+	}
+	for key, text := range v.settings {
+		r.settings[key] = text
+		delete(p.memory.plain, key)
+	}
 	for key, object := range p.Objects {
 		if !secret.Is(key) {
 			r.fields = slices.AppendSeq(r.fields, maps.Values(object))
@@ -165,6 +171,8 @@ func (r recording) recordGiven(name, value string) {
 
 	before, file, isKnown := v.withoutShell(name)
 	switch {
+	case !isCredential && !isKnown && v.hasUnknownSource(name): // what would hold without the shell is lost, and may be no default
+		r.put(name, value, source{}, "")
 	case isCredential || !exported || !isKnown:
 		r.put(name, value, source{Shell: true}, "")
 	case before == value && file != "":
@@ -173,6 +181,12 @@ func (r recording) recordGiven(name, value string) {
 		r.put(name, value, source{File: file, Shell: true}, builtFromOthers(name, l))
 		r.putEntry(name, beforeKey(name), before)
 	}
+}
+
+// hasUnknownSource reports whether a variable has a deployed value of which no apply has recorded the source, as 0.4.0 did not.
+func (v *variables) hasUnknownSource(name string) bool {
+	_, isStored := v.stored.value(name)
+	return (isStored || v.inWholes[name]) && v.stored.sources[name] == source{}
 }
 
 // builtFromOthers returns the text of a line that names other variables, or "".

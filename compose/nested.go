@@ -7,6 +7,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -23,7 +24,7 @@ func (p *conversion) findRoots(ctx context.Context, c Cluster) error {
 
 	for name := range writable {
 		outer := ancestors(name)
-		if len(outer) == 0 || !p.canBePart(name, writable[name]) {
+		if len(outer) == 0 || !(p.isDeployedAsPart(name) || p.canBePart(name, writable[name])) {
 			continue
 		}
 
@@ -62,6 +63,20 @@ func outermost(name string, writable map[string]bool) string {
 		return name
 	}
 	return root
+}
+
+// isDeployedAsPart reports whether a service mounts a directory as a part of a volume. That holds whatever files this computer has.
+func (p *conversion) isDeployedAsPart(name string) bool {
+	for _, f := range p.deployed {
+		for at := range f {
+			mount, isPart := strings.CutSuffix(at, ".subpath")
+			root, endsAlike := strings.CutSuffix("./"+name, "/"+f.String(at))
+			if isPart && endsAlike && f.String(mount+".volume") == nameOf(path.Clean(root)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // canBePart reports whether a path is a directory for data. Files of the project that are only read stay a config, since they

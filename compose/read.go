@@ -137,7 +137,8 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 		err = p.loadShared(ctx, o)
 	}
 	if err == nil {
-		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, o.Cluster), p.findRoots(ctx, o.Cluster)); err != nil {
+		c := o.Cluster
+		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, c), p.keepUnrecorded(), p.findRoots(ctx, c)); err != nil {
 			return nil, err // it is no fault of the files
 		}
 		err = p.convert(o.Without)

@@ -41,7 +41,7 @@ type store struct {
 // Keys of the stored entries that are no variable's current value. No variable has such a name.
 func beforeKey(variable string) string { return "before " + variable } // the value that the shell has replaced
 func lineKey(variable string) string   { return "line " + variable }   // the line of an env file that builds it from others
-func fileKey(name string) string       { return "file " + name }       // the text of an env_file that may be absent
+func fileKey(name string) string       { return "file " + name }       // the text of an optional env_file; plain if there is none
 
 func readStore(ctx context.Context, c Store, project string) (*store, error) {
 	if c == nil || project == "" {
@@ -82,17 +82,18 @@ func lastInventory(ctx context.Context, c Cluster, namespace string, hasSecret b
 			return nil, err
 		}
 	}
-	return lastSpec(ctx, c, key)
+	last, err := lastOf(ctx, c, key)
+	return last.GetFields(), err
 }
 
 // endOfTime is later than each revision, whatever the clocks of this computer and the cluster say.
 const endOfTime = "2200-01-01T00:00:00Z"
 
-// lastSpec returns the newest spec of an object, also of a deleted one. It is nil if there never was one.
-func lastSpec(ctx context.Context, c Cluster, key api.Key) (api.Fields, error) {
+// lastOf returns an object with its newest spec, also a deleted one. It is nil if there never was one.
+func lastOf(ctx context.Context, c Cluster, key api.Key) (*apiv1.Object, error) {
 	got, err := c.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, At: endOfTime})
 	if list := got.GetObjects(); len(list) > 0 {
-		return list[0].GetFields(), nil
+		return list[0], nil
 	}
 	if client.Is(err, api.NotFound) {
 		return nil, nil

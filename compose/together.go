@@ -203,12 +203,13 @@ func findHosts(ctx context.Context, c Cluster, group []*sharer, machines []*apiv
 		if err != nil {
 			return err
 		}
-		last, err := lastSpec(ctx, c, s.key) // the files outlast a deletion
+		last, err := lastOf(ctx, c, s.key) // the files outlast a deletion
 		if err != nil {
 			return err
 		}
 
-		hosts := append(pod.TiedMachines(deployed.GetStatus()), last.String(fieldHostname))
+		hosts := slices.Concat(pod.TiedMachines(deployed.GetStatus()), pod.TiedMachines(last.GetStatus()))
+		hosts = append(hosts, api.Fields(last.GetFields()).String(fieldHostname))
 		for _, o := range pods.GetObjects() {
 			if api.Fields(o.GetFields()).String("spec.parent.object") == s.key.String() {
 				hosts = append(hosts, api.Fields(o.GetStatus()).String("status.machine"))

@@ -138,3 +138,13 @@ func TestADirectoryInsideAnotherIsAPartOfIt(t *testing.T) {
 		}
 	}
 }
+
+func TestALocalFileDoesNotEndAPartOfAVolume(t *testing.T) {
+	const file = `services: {a: {image: a, volumes: ["./data:/m"]}, b: {image: b, volumes: ["./data/up:/m:ro"]}}`
+	c := cluster{}
+	c.mustDeploy(t, file, ci)
+	c.mustDeploy(t, file, checkout{files: map[string]string{"data/up/local": "x"}})
+	if got := mounted(&Project{Objects: c}, "b"); got != "data/up" {
+		t.Errorf("the reader mounts %q, want data/up", got)
+	}
+}

@@ -66,6 +66,12 @@ type variables struct {
 	unset map[string]bool
 	// emptyDiffers holds the variables that give another result at some place if they are empty than if they are not set.
 	emptyDiffers map[string]bool
+	// missingFiles lists, by service, the optional env files that are neither there nor stored. unneeded has the keys of those without
+	// which the service has all its variables.
+	missingFiles map[string][]string
+	unneeded     []string
+	// inWholes holds the variables of the values that the secret has only as a whole.
+	inWholes map[string]bool
 	// settings has the new entries for store.settings that are no values of variables.
 	settings map[string]string
 
@@ -106,8 +112,8 @@ func newVariables(project *Project, home string) variables {
 		blank: map[string]bool{}, lines: map[string]line{}, read: map[string]bool{},
 		used: map[string]string{}, kept: map[string]bool{}, absent: map[string]bool{}, varies: map[string]bool{},
 		given: map[string]string{}, unset: map[string]bool{}, settings: map[string]string{}, origins: map[entry]origin{},
-		emptyDiffers: map[string]bool{},
-		secretSet:    secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
+		emptyDiffers: map[string]bool{}, missingFiles: map[string][]string{}, inWholes: map[string]bool{},
+		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
 	}
 }
 

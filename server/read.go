@@ -12,6 +12,8 @@ import (
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/server/internal/present"
@@ -105,7 +107,8 @@ func selected(c *peer.Core, of api.Key, parent string) []api.Key {
 	})
 }
 
-// at returns an object's spec as of a revision or a time (RFC 3339).
+// at returns an object's spec as of a revision or a time (RFC 3339). A deleted deployment comes with its ties, since its
+// directories are still there.
 func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	o, fault := newest(c, key)
 	if fault != nil {
@@ -119,7 +122,12 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	if err != nil {
 		return nil, api.Errorf(api.NotFound, "%s: %w", key, err)
 	}
-	return &apiv1.Object{Key: wire.KeyTo(key), Rev: o.RevName(revs...), Fields: spec}, nil
+
+	out := &apiv1.Object{Key: wire.KeyTo(key), Rev: o.RevName(revs...), Fields: spec}
+	if pods, ok := o.Register(deployment.StepPods); ok && o.Deleted() {
+		out.Status = pod.Ties(pods.Outputs)
+	}
+	return out, nil
 }
 
 // Status returns the state of each step of the selected objects, and their findings.
