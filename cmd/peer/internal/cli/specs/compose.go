@@ -37,13 +37,19 @@ func (s *sources) flags(cmd *cobra.Command) {
 // project reads the Compose files. It returns nil if there are none.
 func (s sources) project(ctx context.Context) (*compose.Project, error) {
 	o := s.compose
-	if len(o.Files) == 0 && (s.prune || len(o.Name)+len(o.Profiles)+len(o.Without)+len(o.EnvFiles) > 0) {
-		return nil, errors.New("--prune, --project, --profile, --without and --env-file need a Compose file")
-	} else if len(o.Files) == 0 {
-		return nil, nil
+	if len(o.Files) == 0 {
+		return nil, s.refuseComposeFlags()
 	}
 	o.Environment = os.Environ()
 	return terminal.Interruptible(ctx, func() (*compose.Project, error) { return compose.Read(ctx, o) })
+}
+
+// refuseComposeFlags is for a command without a Compose file. It fails if a flag needs one.
+func (s sources) refuseComposeFlags() error {
+	if o := s.compose; s.prune || len(o.Name)+len(o.Profiles)+len(o.Without)+len(o.EnvFiles) > 0 {
+		return errors.New("--prune, --project, --profile, --without and --env-file need a Compose file")
+	}
+	return nil
 }
 
 // showLoaderWarnings prints the warnings of Compose's loader, which it writes to a global logger.

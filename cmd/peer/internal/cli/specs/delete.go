@@ -61,6 +61,11 @@ func deletions(ctx context.Context, c *command.Parts, args []string, from source
 	if len(args) == 0 && len(from.files) == 0 {
 		return nil, errors.New("name an object, or a file with -f: peer delete OBJ... | -f FILE")
 	}
+	if len(from.files) == 0 {
+		if err := from.refuseComposeFlags(); err != nil {
+			return nil, err
+		}
+	}
 	named, implied, err := namedObjects(ctx, c, args)
 	if err != nil {
 		return nil, err

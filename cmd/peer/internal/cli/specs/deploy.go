@@ -61,17 +61,17 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 			} else if len(args) > 0 {
 				return errors.New("name a directory or files, not both")
 			}
-			if c.DryRun() {
-				return planDeploy(cmd, c, from)
-			}
-			if docker != (fromDocker{}) {
+			switch {
+			case len(from.files) > 0 && name != "":
+				return errors.New("--name is for a Dockerfile alone; --project names a Compose project")
+			case docker != (fromDocker{}):
 				return docker.run(ctx, c, d, from, note)
+			case c.DryRun():
+				return planDeploy(cmd, c, from)
 			}
 			var specs []specFile
 			var edits []*apiv1.Edit
 			switch from.compose.Build = d.Build; {
-			case len(from.files) > 0 && name != "":
-				return errors.New("--name is for a Dockerfile alone; --project names a Compose project")
 			case len(from.files) > 0:
 				specs, edits, err = readEdits(ctx, c, from)
 			default:
