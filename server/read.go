@@ -6,14 +6,13 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/kinds/deployment"
-	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/server/internal/present"
@@ -122,12 +121,7 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	if err != nil {
 		return nil, api.Errorf(api.NotFound, "%s: %w", key, err)
 	}
-
-	out := &apiv1.Object{Key: wire.KeyTo(key), Rev: o.RevName(revs...), Fields: spec}
-	if pods, ok := o.Register(deployment.StepPods); ok && o.Deleted() {
-		out.Status = pod.Ties(pods.Outputs)
-	}
-	return out, nil
+	return &apiv1.Object{Key: wire.KeyTo(key), Rev: o.RevName(revs...), Fields: spec, Status: rollback.TiesLeftBy(o)}, nil
 }
 
 // Status returns the state of each step of the selected objects, and their findings.

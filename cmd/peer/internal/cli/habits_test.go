@@ -94,24 +94,25 @@ func TestHabitsTellOurWay(t *testing.T) {
 // Errors about flags and subcommands are in Starling's words.
 func TestWrongFlagsAreSaid(t *testing.T) {
 	for line, want := range map[string]string{
-		"delete web --force":                       "`peer delete` has no flag --force: there is no force",
-		"restart web --dry-run":                    "nothing was done",
-		"wait web --timeout 5":                     `--timeout "5": has no unit; write h, m, s or ms after the number, as in 5s`,
-		"invite --ttl 0s":                          "--ttl 0s: the value must be greater than 0",
-		"top --for 2m":                             "--for 2m: the maximum is 1m",
-		"logs web --tail x":                        `--tail "x": write a whole number`,
-		"logs web --tail 9999999999":               "the number is too large",
-		"machine frob":                             "unknown command `peer machine frob`; the commands are add, balance, demote, drain, label, ls",
-		"secret reveal db":                         "as in `peer secret reveal db password`",
-		"secret set db password=x":                 "a value is never an argument",
-		"lab frob":                                 "unknown command `peer lab frob`",
-		"help frob":                                "no help available for frob",
+		"delete web --force":         "`peer delete` has no flag --force: there is no force",
+		"restart web --dry-run":      "nothing was done",
+		"wait web --timeout 5":       `--timeout "5": has no unit; write h, m, s or ms after the number, as in 5s`,
+		"invite --ttl 0s":            "--ttl 0s: the value must be greater than 0",
+		"top --for 2m":               "--for 2m: the maximum is 1m",
+		"logs web --tail x":          `--tail "x": write a whole number`,
+		"logs web --tail 9999999999": "the number is too large",
+		"machine frob":               "unknown command `peer machine frob`; the commands are add, balance, demote, drain, label, ls",
+		"secret reveal db":           "as in `peer secret reveal db password`",
+		"secret set db password=x":   "a value is never an argument",
+		"lab frob":                   "unknown command `peer lab frob`",
+		"help frob":                  "no help available for frob",
+		"get web@3":                  "peer get pod/web --at 3",
+		"get -o frob":                `-o "frob": the values are wide, name, yaml and json`,
+
 		"delete db --project x":                    "need a Compose file",
 		"delete project/x --without db":            "need a Compose file",
 		"deploy -f c.yaml --name x --dry-run":      "--name is for a Dockerfile alone",
 		"deploy -f c.yaml --no-fallback --dry-run": "need --from-docker",
-		"get web@3":                                "peer get pod/web --at 3",
-		"get -o frob":                              `-o "frob": the values are wide, name, yaml and json`,
 	} {
 		f := &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) { return &apiv1.GetResponse{}, nil }}
 		f.run(t, strings.Fields(line)...).wantErr(t, exit.Error, want)
