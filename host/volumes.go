@@ -68,22 +68,8 @@ type Claim struct {
 	Note string
 	// Sync means that the data is on a replicated device, and that the voters decide which disk may continue.
 	Sync bool `json:",omitempty"`
-	// Loss is that of the last failover that may have dropped writes, or zero. It lasts until a person chooses other data.
-	Loss Loss `json:",omitzero"`
-}
-
-// Loss describes the writes that a failover may have dropped.
-type Loss struct {
-	// Machine was the home, and keeps the data that has them. Term and Generation are those of its claim.
-	Machine          string
-	Term, Generation int64
-	// Copied is the Unix time of the copy, in seconds. The home may have written for Seconds more.
-	Copied, Seconds int64
-}
-
-// Version identifies the data that has the writes; see [Claim.Version].
-func (l Loss) Version(volumeID string) string {
-	return Claim{Machine: l.Machine, Term: l.Term, Generation: l.Generation}.Version(volumeID)
+	// Losses has the failovers in the past of this data that may have dropped writes.
+	Losses Losses `json:",omitempty"`
 }
 
 // Compare orders claims from old to new.

@@ -66,6 +66,9 @@ func withDeclared(w *writes, edits []Edit) ([]Edit, *api.Error) {
 		delete(f, volume.FieldRestore)
 		if _, exists := w.c.engine.Live(crdt.Ref(e.Key)); !exists {
 			f[volume.FieldRequest] = w.firstHome(e, list, created)
+			if old := w.revived(e); old != nil && old.Fields.Has(volume.FieldAccepted) { // its data brings its losses back
+				f[volume.FieldAccepted] = old.Fields[volume.FieldAccepted]
+			}
 			created[e.Key] = &lifecycle.Object{Key: e.Key, Fields: f}
 		}
 		edits[i].Fields = f
@@ -145,12 +148,20 @@ func (w *writes) ownerOf(key api.Key) string {
 	return ""
 }
 
+// revived returns the deleted volume that the edit of a new one brings back, or nil.
+func (w *writes) revived(e Edit) *lifecycle.Object {
+	if !e.Undo {
+		return nil
+	}
+	return w.c.engine.Known(crdt.Ref(e.Key))
+}
+
 // firstHome returns the request that gives a new volume its data.
 func (w *writes) firstHome(e Edit, list []declaration, created map[api.Key]*lifecycle.Object) string {
 	if e.FirstData.From != "" {
 		return volume.State{}.Ask(e.FirstData)
 	}
-	if old := w.c.engine.Known(crdt.Ref(e.Key)); e.Undo && old != nil {
+	if old := w.revived(e); old != nil {
 		return volume.State{}.Ask(volume.Of(old).Revive())
 	}
 	d := declaration{Need: lifecycle.Need{Key: e.Key}, user: &lifecycle.Object{Key: e.Key}}

@@ -1,15 +1,20 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
-	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
 )
 
-const writesLost = "warning volume/data:WritesLost 0"
+// writesLost returns the problem of the loss of a machine's writes to a generation of the data.
+func writesLost(m *machine, generation int) string {
+	return fmt.Sprintf("warning volume/data:WritesLost:%s-%d 0", m.name, generation)
+}
 
 // withLostWrites returns a cluster whose volume has failed over from a machine without power.
 func withLostWrites(t *testing.T) (s scenario, old *machine) {
@@ -23,7 +28,7 @@ func withLostWrites(t *testing.T) (s scenario, old *machine) {
 // accept does what `peer volume accept` does.
 func (s scenario) accept(at *machine) {
 	v := volumeOn(at)
-	s.write(at, patch(v.Key, volume.FieldAccepted, api.Str(v.Claim.Loss.Version(v.ID))))
+	s.write(at, patch(v.Key, volume.FieldAccepted, v.Accept()))
 	s.runFor(5 * time.Second)
 }
 
@@ -31,19 +36,20 @@ func TestLostWritesAreAProblemUntilAPersonAcceptsThem(t *testing.T) {
 	s, old := withLostWrites(t)
 	old.start()
 	s.runFor(2 * time.Minute)
-	s.wantProblems("after the old home has returned", writesLost)
+	s.wantProblems("after the old home has returned", writesLost(old, 1))
 
 	v := volumeOn(old)
 	aside := finding.Finding{
 		Object: v.Key, Code: "DataSetAside", Layer: finding.Fact, Machine: old.name,
-		Details: finding.Details{Data: old.name + "/1", Version: v.Claim.Loss.Version(v.ID)},
+		Details: finding.Details{Data: old.name + "/1", Version: v.Undecided()[0].Version()},
 	}
-	says(t, s.why(old, "deployment/app", aside), "warning WritesLost", "peer volume recover volume/data "+old.name+"/1 --as")
+	says(t, s.why(old, "deployment/app", aside), "warning WritesLost", "peer volume recover volume/data "+old.name+"/1 --as",
+		"!DataSetAside")
 
 	s.write(old, patch(v.Key, volume.FieldRequest, v.Ask(volume.Request{Machine: old.name})))
 	s.wantPodsOn(1, old)
 	s.runFor(time.Minute)
-	s.wantProblems("after a move", writesLost)
+	s.wantProblems("after a move", writesLost(old, 1))
 
 	s.accept(old)
 	s.wantProblems("after the decision")
@@ -69,6 +75,48 @@ func TestGoingBackToTheOldDataEndsTheWarning(t *testing.T) {
 	s.write(old, patch(v.Key, volume.FieldRequest, v.Ask(volume.Request{Machine: old.name, From: "1"})))
 	s.runFor(2 * time.Minute)
 	s.wantProblems("after the recovery")
+}
+
+func TestASecondLossIsAProblemBesideTheFirst(t *testing.T) {
+	s, first := withLostWrites(t)
+	first.start()
+	s.runFor(2 * time.Minute)
+	second, version := s.hosts()[0], volumeOn(first).Version()
+	second.cutPower()
+	s.wantFailoversAfter(2*time.Minute, 2)
+	second.start()
+	s.runFor(2 * time.Minute)
+
+	both := []string{writesLost(first, 1), writesLost(second, 2)}
+	s.wantProblems("after two failovers", both...)
+	says(t, s.why(first, "deployment/app"), "failed over from "+first.name, "failed over from "+second.name, "all 2 losses")
+
+	s.request(first, volume.Request{Machine: second.name, From: host.FromVersion + version})
+	s.runFor(2 * time.Minute)
+	s.wantProblems("with the data from between them", both[0])
+}
+
+func TestUndoingADeletionDecidesNoLoss(t *testing.T) {
+	s, old := withLostWrites(t)
+	old.start()
+	s.runFor(2 * time.Minute)
+	s.write(old, peer.Edit{Kind: peer.EditDelete, Key: appKey})
+	deleteAndUndo := func() {
+		v := volumeOn(old)
+		s.write(old, peer.Edit{Kind: peer.EditDelete, Key: v.Key})
+		s.runFor(time.Minute)
+		s.undoLast(v.Key)
+		s.runFor(2 * time.Minute)
+		if back := volumeOn(old); back.ID == v.ID || back.Claim.Generation <= v.Claim.Generation {
+			t.Errorf("%s has come back as %s", v.Version(), back.Version())
+		}
+	}
+
+	deleteAndUndo()
+	s.wantProblems("before a decision", writesLost(old, 1))
+	s.accept(old)
+	deleteAndUndo()
+	s.wantProblems("after it")
 }
 
 func TestDataOnOneDiskIsOnlyANotice(t *testing.T) {

@@ -86,8 +86,8 @@ func TestAHomeThatCanReadSendsItsLastCopyBeforeAFailover(t *testing.T) {
 
 	must(t, err)
 	c.wantOnly(t, record.Home, "paid")
-	if claim.Loss != (host.Loss{}) {
-		t.Errorf("the claim has the loss %+v", claim.Loss)
+	if claim.Losses != "" {
+		t.Errorf("the claim has the losses %q", claim.Losses)
 	}
 	if after, _ := os.ReadFile(c.home.name(c.volume.Key).file()); string(after) != string(before) {
 		t.Error("the home has written its record, which a full disk refuses")
@@ -113,7 +113,7 @@ func TestAFailoverWithoutTheLastCopyHasALoss(t *testing.T) {
 
 			must(t, err)
 			c.wantOnly(t, record.Home, "old")
-			if got, want := claim.Loss.Version(c.volume.ID), c.volume.Claim.Version(c.volume.ID); got != want {
+			if got, want := claim.Losses.All()[0].Version(), c.volume.Claim.Version(c.volume.ID); got != want {
 				t.Errorf("the lost writes are in %q, want %q", got, want)
 			}
 		})
@@ -166,16 +166,16 @@ func TestAHomeWhoseDiskWasRestoredDoesNotOverwriteItsCopy(t *testing.T) {
 }
 
 func TestALossLastsUntilAPersonChoosesData(t *testing.T) {
-	lost := host.Loss{Machine: "m3", Term: 1, Generation: 1, Copied: 1, Seconds: 1}
+	lost := host.Losses("").With(host.Loss{Volume: "ab", Machine: "m3", Term: 1, Generation: 1, Copied: 1, Seconds: 1})
 	afterShutdown := failover(time.Now())
 	afterShutdown.LastCopy = true
 
-	for want, h := range map[host.Loss]host.Hold{lost: afterShutdown, {}: {Machine: "m2", From: host.FromEmpty}} {
+	for want, h := range map[host.Losses]host.Hold{lost: afterShutdown, "": {Machine: "m2", From: host.FromEmpty}} {
 		s := &Store{Dir: t.TempDir()}
 		v := copyOf(t, s, "db", time.Now()).Volume
-		v.Claim.Loss = lost
-		if claim, err := s.Hold(t.Context(), v, h); err != nil || claim.Loss != want {
-			t.Errorf("from %s: got %+v, %v; want %+v", h.From, claim.Loss, err, want)
+		v.Claim.Losses = lost
+		if claim, err := s.Hold(t.Context(), v, h); err != nil || claim.Losses != want {
+			t.Errorf("from %s: got %+v, %v; want %+v", h.From, claim.Losses, err, want)
 		}
 	}
 }

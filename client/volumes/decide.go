@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/volume"
@@ -17,18 +18,20 @@ func (v Volume) Accept(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	loss, undecided := s.Loss()
-	if !undecided {
+	losses := s.Undecided()
+	if len(losses) == 0 {
 		v.Print(fmt.Sprintf("%s has no lost writes to accept\n", s.Key))
 		return nil
 	}
 
-	edit := v.patch(volume.FieldAccepted, api.Str(loss.Version(s.ID)))
-	if err := v.write(ctx, "accept the lost writes of "+loss.Machine, edit); err != nil {
+	if err := v.write(ctx, "accept the lost writes", v.patch(volume.FieldAccepted, s.Accept())); err != nil {
 		return err
 	}
-	v.Print(fmt.Sprintf("%s goes on without the last writes of %s\n", s.Key, loss.Machine))
-	v.Say("The data that has them stays on that machine until you discard it; see `peer volume ls`.")
+	for _, loss := range losses {
+		copied := time.Unix(loss.Copied, 0).UTC().Format(time.RFC3339)
+		v.Print(fmt.Sprintf("%s goes on without the last writes of %s, after %s\n", s.Key, loss.Machine, copied))
+	}
+	v.Say("The data that has them stays there until you discard it; see `peer volume ls`.")
 	return nil
 }
 

@@ -29,7 +29,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
-			{Code: writesLost, Means: "A failover from a periodic copy may have dropped writes. The warning lasts until a person runs " +
+			{Code: writesLost, Means: "A failover from a periodic copy may have dropped writes. Each has a warning until a person runs " +
 				"`peer volume accept`, or gives the volume other data."},
 			{Code: unprotected, Means: "The volume has neither copies nor backups. It is a notice, which raises no alert by default."},
 			{Code: otherPasswords, Means: "The repository of the backups has further keys, as after a change of the password."},
@@ -60,7 +60,7 @@ func serves(of lifecycle.Subject) bool {
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
 	list := slices.Concat(lostWrites(s, v), replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of), ofPasswords(v))
-	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of), setAside(s, o.Key))
+	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of), setAside(s, v))
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
 			if key != o.Key {
@@ -106,7 +106,7 @@ func ofUnused(o *lifecycle.Object) (list []finding.Finding) {
 // replaced reports that a volume continues from older data, unless [lostWrites] does.
 func replaced(o *lifecycle.Object) []finding.Finding {
 	note := Of(o).Claim.Note
-	if _, undecided := Of(o).Loss(); note == "" || undecided {
+	if note == "" || len(Of(o).Undecided()) > 0 {
 		return nil
 	}
 	return []finding.Finding{{
@@ -159,7 +159,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, replaced(v.Object)...)
 		}
 		if s.Asked {
-			list = slices.Concat(list, setAside(s, key), ofPasswords(Of(v.Object)))
+			list = slices.Concat(list, setAside(s, Of(v.Object)), ofPasswords(Of(v.Object)))
 			for _, f := range ofUnprotected(v) {
 				f.Layer = finding.Evidence // so that the object's own notices come first
 				list = append(list, f)

@@ -18,14 +18,14 @@ const (
 // dataSetAside is the code of the data that a machine keeps until a person discards it.
 const dataSetAside = "DataSetAside"
 
-// setAside reports the data of a volume that was set aside, on any machine.
-func setAside(s *lifecycle.Scene, key api.Key) (list []finding.Finding) {
-	for _, f := range s.Observed(key) {
-		if f.Code != dataSetAside {
+// setAside reports the data of a volume that was set aside, on any machine. It skips the data that [lostWrites] leads to.
+func setAside(s *lifecycle.Scene, v State) (list []finding.Finding) {
+	for _, f := range s.Observed(v.Key) {
+		if f.Code != dataSetAside || v.hasLostWrites(f.Version) {
 			continue
 		}
 		list = append(list, finding.Finding{
-			Object: key, Code: dataSetAside, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
+			Object: v.Key, Code: dataSetAside, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
 			Sentence: fmt.Sprintf("%s; that data is %s old", f.Sentence, s.Ago(f.Since)),
 		})
 	}

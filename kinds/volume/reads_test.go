@@ -56,7 +56,7 @@ func TestEmptyDerivedFieldsKeepTheirForm(t *testing.T) {
 
 func TestAClaimSurvivesTheLog(t *testing.T) {
 	want := host.Claim{Machine: "m1", Fence: 1, Term: 2, Generation: 3, Change: 4, Round: 5, Leased: true, Note: "from a copy", Sync: true}
-	want.Loss = host.Loss{Machine: "m-3", Term: 1, Generation: 2, Copied: 1_800_000_000, Seconds: 42}
+	want.Losses = want.Losses.With(host.Loss{Volume: "ab", Machine: "m-3", Term: 1, Generation: 2, Copied: 1_800_000_000, Seconds: 42})
 	published := Read(api.Key{}, "", nil, codec.Encode(claimOn("m2", want))).Claim
 	read := Read(api.Key{}, "", codec.Encode(newestClaim{claimOf(want)}), nil).Claim
 	if published != want || read != want {

@@ -156,8 +156,8 @@ var ownFields = []api.Field{
 	{Path: FieldRevoked, Type: api.TypeStrings, Since: features.Retention,
 		Doc: "The keys that `peer volume revoke` removes from the repository of the backups. Only an admin writes it, and `peer apply` " +
 			"ignores it."},
-	{Path: FieldAccepted, Type: api.TypeString, Since: features.Retention,
-		Doc: "The version of the data whose last writes `peer volume accept` has given up. `peer apply` ignores it."},
+	{Path: FieldAccepted, Type: api.TypeStrings, Since: features.Retention,
+		Doc: "The versions of the data whose last writes `peer volume accept` has given up. `peer apply` ignores it."},
 	{Path: FieldSnapshot, Type: api.TypeStrings, Since: features.Data,
 		Doc: "The machine, the name and the time of the data from before the change set that wrote this field. `peer apply` ignores it."},
 	{Path: FieldRestore, Type: api.TypeStrings, Since: features.Data,

@@ -135,8 +135,8 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 			return c, err
 		}
 		c = host.Claim{
-			Machine: h.Machine, Fence: c.Fence, Term: c.Term + 1, Generation: c.Generation + 1,
-			Note: note(c, d, h), Loss: loss(v.Claim, d, h),
+			Machine: h.Machine, Fence: c.Fence, Term: c.Term + 1, Generation: max(c.Generation, revived(d, h).Generation) + 1,
+			Note: note(v, d, h), Losses: losses(v, d, h),
 		}
 	case c.Machine != h.Machine:
 		return c, nil
@@ -195,21 +195,39 @@ func (r *Record) Source(volume, from string) *Data {
 	})
 }
 
-// loss returns the loss of a term that begins with some data. A person's choice of that data settles an earlier one.
-func loss(old host.Claim, d *Data, h host.Hold) host.Loss {
-	switch {
-	case h.Silent.IsZero():
-		return host.Loss{}
-	case h.LastCopy:
-		return old.Loss
+// revived returns the claim of the deleted volume that a new one continues, or zero.
+func revived(d *Data, h host.Hold) host.Claim {
+	if h.From != host.FromDeleted+d.Volume {
+		return host.Claim{}
 	}
+	return d.Claim
+}
+
+// losses returns the losses of a term that begins with some data. Data that a person chooses has those of its own past.
+func losses(v host.Volume, d *Data, h host.Hold) host.Losses {
+	switch {
+	case h.LastCopy:
+		return v.Claim.Losses
+	case !h.Silent.IsZero():
+		return v.Claim.Losses.With(loss(v, d, h))
+	case d.Volume == v.ID:
+		return d.Claim.Losses
+	}
+	return revived(d, h).Losses
+}
+
+// loss returns the loss of a failover to a copy.
+func loss(v host.Volume, d *Data, h host.Hold) host.Loss {
 	missing := max(h.Fenced.Sub(d.Time), h.Silent.Sub(d.Time), 0)/time.Second + 1
-	return host.Loss{Machine: old.Machine, Term: old.Term, Generation: old.Generation, Copied: d.Time.Unix(), Seconds: int64(missing)}
+	return host.Loss{
+		Volume: v.ID, Machine: v.Claim.Machine, Term: v.Claim.Term, Generation: v.Claim.Generation,
+		Copied: d.Time.Unix(), Seconds: int64(missing),
+	}
 }
 
 // note tells people how a term began.
-func note(old host.Claim, d *Data, h host.Hold) string {
-	at := d.Time.UTC().Format(time.RFC3339)
+func note(v host.Volume, d *Data, h host.Hold) string {
+	old, at := v.Claim, d.Time.UTC().Format(time.RFC3339)
 	switch {
 	case old.Machine == "":
 		return ""
@@ -217,7 +235,7 @@ func note(old host.Claim, d *Data, h host.Hold) string {
 		return fmt.Sprintf("failed over from %s to the copy of %s, which has all writes", old.Machine, at)
 	case !h.Silent.IsZero():
 		const format = "failed over from %s to the copy of %s; up to %d seconds of writes after that are missing"
-		return fmt.Sprintf(format, old.Machine, at, loss(old, d, h).Seconds)
+		return fmt.Sprintf(format, old.Machine, at, loss(v, d, h).Seconds)
 	case h.From == host.FromEmpty:
 		return "was emptied"
 	case d.Claim.Sync && (d.Role == Home || d.Role == Replica):

@@ -8,7 +8,7 @@ import (
 
 // Details holds the values of a finding that decisions read. Each may be zero. Objects are named as in pod/shop/web-1.
 type Details struct {
-	// Check names the check of a [MachineCheck]. It is a part of the problem's ID.
+	// Check names the check of a [MachineCheck], or one of an object's problems with the same code. It is a part of the problem's ID.
 	Check string
 	// Advice says that a finding of a machine names no problem. It does not count for the exit code of `doctor`.
 	Advice bool

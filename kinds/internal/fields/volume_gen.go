@@ -82,7 +82,7 @@ func (v VolumeLifecycle) Backup() int64      { return api.Fields(v).Int("lifecyc
 func (v VolumeLifecycle) HasBackup() bool    { return api.Fields(v).Has("lifecycle.backup") }
 func (v VolumeLifecycle) Revoked() []string  { return api.Fields(v).Strings("lifecycle.revoked") }
 func (v VolumeLifecycle) HasRevoked() bool   { return api.Fields(v).Has("lifecycle.revoked") }
-func (v VolumeLifecycle) Accepted() string   { return api.Fields(v).String("lifecycle.accepted") }
+func (v VolumeLifecycle) Accepted() []string { return api.Fields(v).Strings("lifecycle.accepted") }
 func (v VolumeLifecycle) HasAccepted() bool  { return api.Fields(v).Has("lifecycle.accepted") }
 func (v VolumeLifecycle) Snapshot() []string { return api.Fields(v).Strings("lifecycle.snapshot") }
 func (v VolumeLifecycle) HasSnapshot() bool  { return api.Fields(v).Has("lifecycle.snapshot") }
