@@ -133,7 +133,10 @@ func TestAnImageVolumeHasTheNoticeOnlyOnceItHasFiles(t *testing.T) {
 	s := allOnFirst(t, appWith(withImageVolume))
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[0], imageVolumeKey.String()), "!NoCopyOrBackup")
+	says(t, s.why(s.machines[0], "deployment/app"), "!NoCopyOrBackup")
 
 	s.writeImageData()
 	says(t, s.why(s.machines[0], imageVolumeKey.String()), "notice NoCopyOrBackup")
+	says(t, s.why(s.machines[0], "deployment/app"), "notice NoCopyOrBackup")
+	says(t, s.why(s.machines[0], s.pods("default")[0].Key.String()), "notice NoCopyOrBackup")
 }

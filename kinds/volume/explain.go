@@ -147,7 +147,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, f)
 		}
 
-		list = slices.Concat(list, lostWrites(s, Of(v.Object)), staleCopies(s, v), stalled(s, v))
+		list = slices.Concat(list, staleCopies(s, v), stalled(s, v))
 		for _, observed := range s.Observed(key) {
 			if observed.Layer == finding.Harm && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
 				observed.Severity = min(observed.Severity, finding.Warning)
@@ -155,15 +155,46 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			}
 		}
 		list = append(list, contentsIfFull(s, v)...)
-		if s.Now.Sub(v.Object.Results[StepHold].Finished) < Kept {
-			list = append(list, replaced(v.Object)...)
-		}
-		if s.Asked {
-			list = slices.Concat(list, setAside(s, Of(v.Object)), ofPasswords(Of(v.Object)))
-			for _, f := range ofUnprotected(v) {
-				f.Layer = finding.Evidence // so that the object's own notices come first
-				list = append(list, f)
-			}
+		list = append(list, ofData(s, v)...)
+	}
+
+	for _, v := range undeclared(s, user.Object.Key, keys) {
+		list = append(list, ofData(s, v)...)
+	}
+	return list
+}
+
+// ofData returns the findings about the data of a volume that its users share.
+func ofData(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	v := Of(of.Object)
+	list := lostWrites(s, v)
+	if s.Now.Sub(of.Object.Results[StepHold].Finished) < Kept {
+		list = append(list, replaced(of.Object)...)
+	}
+	if !s.Asked {
+		return list
+	}
+
+	list = slices.Concat(list, setAside(s, v), ofPasswords(v))
+	for _, f := range ofUnprotected(of) {
+		f.Layer = finding.Evidence // so that the object's own notices come first
+		list = append(list, f)
+	}
+	return list
+}
+
+// undeclared returns the volumes that an object has beside those of its spec, such as that of an image's VOLUME. Only `why` looks
+// for them, since that takes a pass over the namespace.
+func undeclared(s *lifecycle.Scene, user api.Key, declared []api.Key) (list []lifecycle.Subject) {
+	if !s.Asked {
+		return nil
+	}
+
+	for _, o := range s.In(table.Name, user.Namespace) {
+		isOwn := o.Fields.Bool(FieldImplicit) && fields.VolumeSpec(o.Fields).Owner() == user.String() // also while it has no pods
+		isUsed := slices.ContainsFunc(s.Cluster.Users(o.Key), func(u *lifecycle.Object) bool { return u.Key == user })
+		if v, ok := s.See(o.Key); ok && (isOwn || isUsed) && !slices.Contains(declared, o.Key) {
+			list = append(list, v)
 		}
 	}
 	return list
