@@ -154,6 +154,9 @@ type Backup struct {
 type Saved struct {
 	// Snapshot is the ID of the backup, if one was made.
 	Snapshot string
+	// Inherited is zero unless the repository was only opened, for the first time since the volume's deletion was undone. It is then
+	// the time of the last backup from before, and Snapshot is its ID.
+	Inherited time.Time
 	// OtherKeys has the IDs of the repository's keys beside the one in use.
 	OtherKeys []string
 	// KeyFailure says why a key could not be added or removed, or is "". That prevents no backup.

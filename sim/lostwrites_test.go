@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/data/known"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
@@ -112,11 +113,16 @@ func TestUndoingADeletionDecidesNoLoss(t *testing.T) {
 		}
 	}
 
+	first := volumeOn(old).ID
 	deleteAndUndo()
+	second := volumeOn(old).ID
 	s.wantProblems("before a decision", writesLost(old, 1))
 	s.accept(old)
 	deleteAndUndo()
 	s.wantProblems("after it")
+	if got := known.Volume(old.core, volumeOn(old).Key).Former; got != first+" "+second {
+		t.Errorf("its former IDs are %q, want %s and %s", got, first, second)
+	}
 }
 
 func TestDataOnOneDiskIsOnlyANotice(t *testing.T) {

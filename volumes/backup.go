@@ -53,10 +53,14 @@ type backedUp struct {
 // restoredTag begins the tag that backups get for each restore of their cluster.
 const restoredTag = "restored-"
 
-// tags returns the tags of a volume's backups. A cluster that was restored for practice has the volumes and the
-// repositories of the original. With the same tags, its backups would displace those of the original.
-func (k Known) tags(id string) []string {
-	tags := []string{id}
+// ids returns the IDs that the live volume has had, oldest first.
+func (k Known) ids() []string { return append(strings.Fields(k.Former), k.Live.ID) }
+
+// tags returns the tags of the live volume's backups. They have its first ID, which outlasts an undone deletion.
+// A cluster that was restored for practice has the volumes and the repositories of the original. With the same tags, its backups
+// would displace those of the original.
+func (k Known) tags() []string {
+	tags := []string{k.ids()[0]}
 	for restore := range strings.FieldsSeq(k.Restores) {
 		tags = append(tags, restoredTag+restore)
 	}
@@ -66,10 +70,25 @@ func (k Known) tags(id string) []string {
 
 // Owns reports whether a backup is one of the live volume, made by this cluster or by one that it was restored from.
 func (k Known) Owns(b restic.Snapshot) bool {
-	own := k.tags(k.Live.ID)
+	own := k.tags()
+	isID := func(tag string) bool { return slices.Contains(k.ids(), tag) } // 0.4.0 tags with the newest
 	foreign := func(tag string) bool { return strings.HasPrefix(tag, restoredTag) && !slices.Contains(own, tag) }
 
-	return slices.Contains(b.Tags, k.Live.ID) && !slices.ContainsFunc(b.Tags, foreign)
+	return slices.ContainsFunc(b.Tags, isID) && !slices.ContainsFunc(b.Tags, foreign)
+}
+
+// inherited returns the last backup of a volume whose deletion was undone, or zero.
+func (k Known) inherited(ctx context.Context, repo restic.Repository) (last restic.Snapshot, err error) {
+	if k.Former == "" {
+		return last, nil
+	}
+	all, err := repo.Snapshots(ctx)
+	for _, b := range all {
+		if k.Owns(b) {
+			last = b
+		}
+	}
+	return last, err
 }
 
 // sample is the percentage of a repository's data that is read back after each backup.
@@ -82,7 +101,7 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (saved
 	if known.Live == nil {
 		return saved, api.Errorf(api.NotFound, "%s is not in this machine's log", v.Key)
 	}
-	tags := strings.Join(known.tags(v.ID), ",")
+	tags := strings.Join(known.tags(), ",")
 
 	err = s.Repository(ctx, v.Key, b, func(repo restic.Repository) error {
 		n := s.name(v.Key)
@@ -95,6 +114,11 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (saved
 		saved.OtherKeys, err = repo.Rekey(ctx, b.Revoked)
 		if err != nil {
 			saved.KeyFailure = err.Error()
+		}
+		if b.OpenOnly && b.Create {
+			last, err := known.inherited(ctx, repo)
+			saved.Snapshot, saved.Inherited = last.ID, last.Time.UTC()
+			return cmp.Or(err, ctx.Err())
 		}
 		if b.OpenOnly {
 			return ctx.Err()

@@ -53,3 +53,37 @@ func TestARestoredClusterSparesTheBackupsOfTheOriginal(t *testing.T) {
 		t.Errorf("the original and the restored cluster own %v", got)
 	}
 }
+
+func TestAVolumeKeepsItsBackupsWhenItsDeletionIsUndone(t *testing.T) {
+	s, k, dir := holding(t)
+	s.Secret = func(context.Context, api.Key) (map[string]string, error) {
+		return map[string]string{restic.Password: "open sesame"}, nil
+	}
+	b := host.Backup{Repository: t.TempDir() + "/r", Create: true, OpenOnly: true, Keep: map[string]int64{"daily": 1}}
+	_, err := s.Backup(t.Context(), k.Live.Volume, b)
+	must(t, err)
+
+	t.Setenv("RESTIC_PASSWORD", "open sesame")
+	for year, id := range map[string]string{"2020": "first", "2021": "first", "2022": "stranger"} {
+		old := exec.Command("restic", "--no-cache", "-r", b.Repository, "backup", "--tag="+id, "--time="+year+"-06-01 00:00:00", dir)
+		if out, err := old.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v", out, err)
+		}
+	}
+
+	k.Former = "first second"
+	if saved, err := s.Backup(t.Context(), k.Live.Volume, b); err != nil || saved.Inherited.Year() != 2021 {
+		t.Errorf("got %+v, %v; want the backup of 2021", saved, err)
+	}
+
+	b.OpenOnly = false
+	_, err = s.Backup(t.Context(), k.Live.Volume, b)
+	must(t, err)
+	must(t, s.Repository(t.Context(), k.Live.Key, b, func(r restic.Repository) error {
+		all, err := r.Snapshots(t.Context())
+		if len(all) != 3 || !k.Owns(all[0]) || k.Owns(all[1]) || !k.Owns(all[2]) {
+			t.Errorf("got %+v; want all but that of 2020", all)
+		}
+		return err
+	}))
+}

@@ -42,6 +42,8 @@ type Known struct {
 	Disposable string
 	// Erased is like Disposable, for the deleted volumes whose data an admin has had erased.
 	Erased string
+	// Former has the IDs that the live volume had before its deletions were undone, oldest first and separated by spaces.
+	Former string
 	// KeepIsNew means that the choice of the backups to keep has changed in the last day.
 	KeepIsNew bool
 }

@@ -102,6 +102,12 @@ func backUp(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycl
 	if err != nil {
 		return nil, &lifecycle.Error{Code: api.BackupFailed, Message: err.Error()}
 	}
+	if !saved.Inherited.IsZero() { // the schedule continues from that backup, so the next one may be due
+		last.Time, last.Snapshot = saved.Inherited, codec.Some(saved.Snapshot)
+		in.Previous = codec.Encode(backupStatus{Backup: last})
+		return backUp(ctx, h, in)
+	}
+
 	last.Request = r.Request
 	if !b.OpenOnly {
 		last.Time, last.Snapshot = in.Now, codec.Some(saved.Snapshot)

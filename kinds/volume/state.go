@@ -3,6 +3,7 @@ package volume
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -169,4 +170,13 @@ func (s State) Revive() Request {
 		return s.Request
 	}
 	return Request{s.Claim.Machine, host.FromDeleted + s.ID}
+}
+
+// Revives returns the ID of the deleted volume whose data a value of [FieldRequest] asks for, if it does.
+func Revives(request string) (id string, ok bool) {
+	parts := fields.VolumeLifecycle{FieldRequest: request}.Request()
+	if len(parts) != 3 {
+		return "", false
+	}
+	return strings.CutPrefix(parts[2], host.FromDeleted)
 }

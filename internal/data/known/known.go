@@ -3,6 +3,7 @@ package known
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -38,6 +39,7 @@ func Volume(c *peer.Core, key api.Key) (k volumes.Known) {
 		k.Deleted = seen.Object.ID
 	default:
 		k.Live = new(volume.Of(seen.Object))
+		k.Former = strings.Join(formerIDs(incarnations, k.Live.ID), " ")
 		k.Home, _ = c.IDOf(k.Live.Claim.Machine)
 		k.Untrusted = !c.Trust().IsManager(k.Home)
 		if k.Untrusted {
@@ -53,12 +55,40 @@ func Volume(c *peer.Core, key api.Key) (k volumes.Known) {
 	return k
 }
 
-// changedKeep reports whether an edit of a volume has changed which backups it keeps, since a time.
+// changedKeep reports whether an edit of a volume has changed which backups it keeps, since a time. Undoing a deletion counts, since it
+// may bring any earlier policy, or hide a change.
 func changedKeep(o *crdt.Object, since time.Time) bool {
 	isKeep := func(op crdt.Op) bool { return api.Below(op.Path, "spec.backup.keep") }
 	return slices.ContainsFunc(o.Revs(), func(rev crdt.Rev) bool {
-		return len(rev.Parents) > 0 && time.UnixMilli(crdt.Millis(rev.HLC)).After(since) && slices.ContainsFunc(rev.Ops, isKeep)
+		_, revives := revivedBy(rev)
+		return (len(rev.Parents) > 0 || revives) && time.UnixMilli(crdt.Millis(rev.HLC)).After(since) && slices.ContainsFunc(rev.Ops, isKeep)
 	})
+}
+
+// formerIDs returns the IDs that a volume had before its deletions were undone, oldest first.
+func formerIDs(incarnations []*crdt.Object, id string) (list []string) {
+	for _, o := range slices.Backward(incarnations) {
+		if engine.ShortID(o) != id {
+			continue
+		}
+		former, revives := revivedBy(o.Revs()[0])
+		if !revives {
+			break
+		}
+		id = former
+		list = slices.Insert(list, 0, id)
+	}
+	return list
+}
+
+// revivedBy returns the ID of the deleted volume whose data a change asks for, if it does.
+func revivedBy(rev crdt.Rev) (id string, ok bool) {
+	for _, op := range rev.Ops {
+		if op.Path == volume.FieldRequest {
+			return volume.Revives(op.Value)
+		}
+	}
+	return "", false
 }
 
 // Images returns the images of a volume's pods, in this machine's view.
