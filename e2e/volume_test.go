@@ -259,6 +259,7 @@ func TestVolumeBackup(t *testing.T) {
 	t.Setenv("RESTIC_PASSWORD", password)
 	says(t, finish(t, exec.Command("restic", "--no-cache", "-r", target+"/default.pg-0-data", "dump", "latest", "/data/pg/pg_hba.conf")).String(), "host all all all trust")
 
+	backups := c.must(t, 1, "volume", "backups", "pg-0-data")
 	withOldPassword := func() answer {
 		return finish(t, exec.Command("restic", "--no-cache", "--no-lock", "-r", target+"/default.pg-0-data", "snapshots"))
 	}
@@ -268,4 +269,12 @@ func TestVolumeBackup(t *testing.T) {
 	says(t, withOldPassword().out, "snapshots")
 	says(t, c.must(t, 1, "volume", "revoke", "pg-0-data", "--yes"), "only the current password")
 	says(t, withOldPassword().err, "wrong password")
+
+	c.must(t, 1, "delete", "deployment/pg", "--with-data", "--yes")
+	c.must(t, 1, "wait", "volume/pg-0-data", "--for", "deleted")
+	c.must(t, 1, "rollback", "volume/pg-0-data")
+	c.awaitSaid(t, 1, "its last backup began", "why", "volume/pg-0-data", "--details")
+	if after := c.must(t, 1, "volume", "backups", "pg-0-data"); after != backups {
+		t.Errorf("a revocation and an undone deletion have changed the backups from\n%s\nto\n%s", backups, after)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,7 +16,16 @@ import (
 
 // Backup makes a backup now.
 func (v Volume) Backup(ctx context.Context) error {
-	s, err := v.backUp(ctx, "back up", nil)
+	s, err := v.withBackups(ctx)
+	if err != nil {
+		return err
+	}
+
+	request := s.Fields.Int(volume.FieldBackup) + 1
+	if err := v.write(ctx, "back up", v.patch(volume.FieldBackup, api.Int(request))); err != nil {
+		return err
+	}
+	s, err = v.await(ctx, "backup", func(s state) bool { return s.Status.Int("status.backup.request") >= request })
 	if err == nil {
 		snapshot, repository := s.Status.String("status.backup.snapshot"), s.Status.String("status.backup.repository")
 		v.Print(fmt.Sprintf("%s saved as %s in %s\n", s.Key, snapshot, repository))
@@ -25,23 +33,13 @@ func (v Volume) Backup(ctx context.Context) error {
 	return err
 }
 
-// backUp asks for a backup, with further fields in the same edit, and waits for it.
-func (v Volume) backUp(ctx context.Context, message string, further api.Fields) (state, error) {
+// withBackups returns the state of the volume. It fails unless that has a repository.
+func (v Volume) withBackups(ctx context.Context) (state, error) {
 	s, err := v.state(ctx)
-	if err != nil {
-		return s, err
+	if err == nil && !s.Fields.Has("spec.backup.to") {
+		err = fmt.Errorf("the spec of %s does not say where backups go; see `peer explain volume.spec.backup`", s.Key)
 	}
-	if !s.Fields.Has("spec.backup.to") {
-		return s, fmt.Errorf("the spec of %s does not say where backups go; see `peer explain volume.spec.backup`", s.Key)
-	}
-
-	request := s.Fields.Int(volume.FieldBackup) + 1
-	edit := v.patch(volume.FieldBackup, api.Int(request))
-	maps.Copy(edit.Fields, further)
-	if err := v.write(ctx, message, edit); err != nil {
-		return s, err
-	}
-	return v.await(ctx, "backup", func(s state) bool { return s.Status.Int("status.backup.request") >= request })
+	return s, err
 }
 
 func (v Volume) backups(ctx context.Context, verify bool) ([]*apiv1.VolumeBackup, error) {

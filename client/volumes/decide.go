@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"time"
@@ -35,9 +36,9 @@ func (v Volume) Accept(ctx context.Context) error {
 	return nil
 }
 
-// Revoke removes all passwords but the current one from the backups, if confirm returns nil. It makes a backup too.
+// Revoke removes all passwords but the current one from the backups, if confirm returns nil.
 func (v Volume) Revoke(ctx context.Context, confirm func(question string) error) error {
-	s, err := v.backUp(ctx, "back up", nil) // so that the list of keys is current
+	s, err := v.rekey(ctx, "list the passwords", nil)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (v Volume) Revoke(ctx context.Context, confirm func(question string) error)
 		return err
 	}
 
-	s, err = v.backUp(ctx, "revoke the earlier passwords", api.Fields{volume.FieldRevoked: api.List(others...)})
+	s, err = v.rekey(ctx, "revoke the earlier passwords", others)
 	if err != nil {
 		return err
 	}
@@ -66,6 +67,20 @@ func (v Volume) Revoke(ctx context.Context, confirm func(question string) error)
 	}
 	v.Print(fmt.Sprintf("only the current password opens the backups of %s\n", s.Key))
 	return nil
+}
+
+// rekey has the volume's home remove some keys from the repository and list the others, and waits for that.
+func (v Volume) rekey(ctx context.Context, message string, revoked []string) (state, error) {
+	s, err := v.withBackups(ctx)
+	if err != nil {
+		return s, err
+	}
+
+	request := rand.Text()
+	if err := v.write(ctx, message, v.patch(volume.FieldRevoked, api.List(append([]string{request}, revoked...)...))); err != nil {
+		return s, err
+	}
+	return v.await(ctx, "backup", func(s state) bool { return s.Keys().Request == request })
 }
 
 func keyFailure(s state) error {

@@ -91,7 +91,11 @@ func backUp(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycl
 	settings := api.Fields(r.Settings)
 
 	b, asked := Backup(in.Key, settings), r.Request != last.Request
-	b.Create, b.Revoked = asked, r.Revoked
+	b.Create = asked
+	var keys Keys
+	if len(r.Revoked) > 0 {
+		keys.Request, b.Revoked = r.Revoked[0], r.Revoked[1:]
+	}
 	if last.Repository != b.Repository {
 		b.Create, last = true, lastBackup{Repository: b.Repository, Opened: in.Now.UTC()}
 	}
@@ -112,5 +116,6 @@ func backUp(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycl
 	if !b.OpenOnly {
 		last.Time, last.Snapshot = in.Now, codec.Some(saved.Snapshot)
 	}
-	return codec.Encode(backupStatus{Backup: last, Keys: Keys{Others: saved.OtherKeys, Failure: saved.KeyFailure}}), nil
+	keys.Others, keys.Failure = saved.OtherKeys, saved.KeyFailure
+	return codec.Encode(backupStatus{Backup: last, Keys: keys}), nil
 }

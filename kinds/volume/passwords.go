@@ -12,7 +12,8 @@ import (
 
 // This file tells people which passwords open a volume's backups. The step backup adds a new one, and only an admin removes others.
 
-// FieldRevoked lists the keys of the repository that an admin wants removed.
+// FieldRevoked has the ID of a request, and then the keys of the repository that an admin wants removed. Without any, it only has
+// them listed again.
 const FieldRevoked = "lifecycle.revoked"
 
 // The codes of the findings about those passwords.
@@ -27,6 +28,8 @@ type Keys struct {
 	Others []string `path:"status.loops.volume-backup.otherKeys"`
 	// Failure says why a key could not be added or removed.
 	Failure string `path:"status.loops.volume-backup.keyFailure"`
+	// Request is the ID in [FieldRevoked] that has been served.
+	Request string `path:"status.loops.volume-backup.keyRequest"`
 }
 
 // Keys returns the keys of the volume's repository.

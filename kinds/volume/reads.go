@@ -225,7 +225,7 @@ type backupReads struct {
 	Settings fields.VolumeSpecBackup
 	// Request counts the backups that people have asked for.
 	Request int64 `path:"lifecycle.backup"`
-	// Revoked are the keys of the repository that an admin wants removed.
+	// Revoked is the value of [FieldRevoked].
 	Revoked []string `path:"lifecycle.revoked"`
 	backupSecret
 }

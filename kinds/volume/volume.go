@@ -154,8 +154,8 @@ var ownFields = []api.Field{
 	{Path: FieldBackup, Type: api.TypeInt,
 		Doc: "A counter that `peer volume backup` increments. `peer apply` ignores it."},
 	{Path: FieldRevoked, Type: api.TypeStrings, Since: features.Retention,
-		Doc: "The keys that `peer volume revoke` removes from the repository of the backups. Only an admin writes it, and `peer apply` " +
-			"ignores it."},
+		Doc: "The ID of a request of `peer volume revoke`, and the keys that it removes from the repository of the backups. " +
+			"Only an admin writes it, and `peer apply` ignores it."},
 	{Path: FieldAccepted, Type: api.TypeStrings, Since: features.Retention,
 		Doc: "The versions of the data whose last writes `peer volume accept` has given up. `peer apply` ignores it."},
 	{Path: FieldSnapshot, Type: api.TypeStrings, Since: features.Data,

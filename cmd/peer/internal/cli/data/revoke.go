@@ -16,7 +16,7 @@ const revokeHelp = revokeShort + `.
 
 A new password is added to the repository, and the earlier ones keep working, since one may be all that you have
 outside of the cluster. This command removes them, and any key that was added with restic. It takes an admin, lists
-the keys, and asks. It makes a backup before and after that.
+the keys, and asks.
 
 restic does not encrypt the data again, so whoever has opened the repository before may have kept its master key.
 After a leak, also change the credentials of the storage, or send the backups to a new place.`
