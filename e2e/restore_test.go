@@ -17,8 +17,8 @@ func migrator(sql, then string) string {
     probes: {readiness: {exec: [/usr/bin/test, -e, /dev/shm/ready]}}}}}}`+"\n", helloImage, script, programMounts())
 }
 
-// A new version drops a column of a real database, and fails. One command brings back the old version with the old rows, although
-// the power is cut meanwhile. Another brings back the newer data.
+// A new version drops a column of a real database, and fails twice. One command brings back the old version with the old rows,
+// although the power is cut meanwhile. Another brings back the newer data.
 func TestRollbackWithData(t *testing.T) {
 	takeCores(t)
 	c, _ := newLab(t, built.peer, 3)
@@ -44,6 +44,8 @@ func TestRollbackWithData(t *testing.T) {
 	failed := c.ask(t, 1, "", "deploy", "-f", file, "--snapshot")
 	refuses(t, failed, "taking a snapshot of volume/pg-0-data", "the rollout failed", "--with-data")
 	answers("insert into people values (2) returning id", "2")
+	writeFile(t, file, []byte(join(database, migrator("alter table people drop column if exists name", "exit 2"))))
+	refuses(t, c.ask(t, 1, "", "deploy", "-f", file, "--snapshot"), "returns to before that", "the rollout failed")
 	loss := c.ask(t, 2, "", "plan", "--lose", c.data(t, 1, "pg-0-data", "home").GetMachine())
 	says(t, loss.out, "not everything comes back", "2 of 3 voters remain", "volume/pg-0-data", "no remaining machine has a copy")
 	if loss.code != 2 {

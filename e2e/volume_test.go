@@ -270,7 +270,9 @@ func TestVolumeBackup(t *testing.T) {
 	says(t, c.must(t, 1, "volume", "revoke", "pg-0-data", "--yes"), "only the current password")
 	says(t, withOldPassword().err, "wrong password")
 
-	c.must(t, 1, "delete", "deployment/pg", "--with-data", "--yes")
+	c.must(t, 1, "delete", "deployment/pg")
+	c.must(t, 1, "wait", "deployment/pg", "--for", "deleted")
+	c.must(t, 1, "delete", "volume/pg-0-data", "--yes")
 	c.must(t, 1, "wait", "volume/pg-0-data", "--for", "deleted")
 	c.must(t, 1, "rollback", "volume/pg-0-data")
 	c.awaitSaid(t, 1, "its last backup began", "why", "volume/pg-0-data", "--details")

@@ -97,6 +97,9 @@ const (
 	FromVersion  = "version:"
 )
 
+// RetryTag ends the tag of a snapshot that was taken after an update which has never served, and may have migrated the data.
+const RetryTag = "-retry"
+
 // Hold holds the arguments of [VolumeHome.Hold].
 type Hold struct {
 	Machine string // this one

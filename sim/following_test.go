@@ -115,7 +115,7 @@ func (f *following) commit(_ context.Context, change project.Change, _ []api.Key
 
 	if change.Snapshot {
 		f.updates++
-		for _, take := range rollback.NewPlan(at.core, plans, true).Takes {
+		for _, take := range rollback.NewPlan(at.core, plans, true, project.NeverServed).Takes {
 			edits = append(edits, take.Mark(fmt.Sprint(f.updates), at.clock()))
 		}
 	}

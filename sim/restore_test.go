@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/deployment"
@@ -309,8 +310,9 @@ func TestSnapshotWarnsOfARevisionThatDoesNotRun(t *testing.T) {
 	at := s.machines[0]
 	warnings := func() string {
 		plans, _ := at.core.Plan("user:alice", s.editsOf(fmt.Sprintf(shopSpecs, "next")))
-		return strings.Join(rollback.NewPlan(at.core, plans, true).Warnings, "\n")
+		return strings.Join(rollback.NewPlan(at.core, plans, true, project.NeverServed).Warnings, "\n")
 	}
+	s.endJobs()
 	s.runFor(20 * time.Second)
 	if got := warnings(); got != "" {
 		t.Errorf("after a rollout: %s", got)

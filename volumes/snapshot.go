@@ -39,7 +39,7 @@ func SnapshotCost(ctx context.Context, s *Store, key api.Key) (Cost, error) {
 	cost := n.disk(home).cost(v.Size)
 	var kept []*record.Data
 	for _, d := range r.Data {
-		if d.IsKeptSnapshot() && !d.OfUpdate() {
+		if d.IsKeptSnapshot() && d.Series() == "" {
 			kept = append(kept, d)
 		}
 	}

@@ -51,11 +51,11 @@ func TestSnapshotsAreBoundedByCountAndAge(t *testing.T) {
 	want(2*time.Hour, "2")
 }
 
-func TestUpdatesEvictNoSnapshotOfAPerson(t *testing.T) {
+func TestUpdatesAndRetriesEvictNoSnapshotOfAPerson(t *testing.T) {
 	s, k, _ := holding(t)
 	s.Pause = func(context.Context, string, bool) error { return nil }
 	k.Live.Fields = api.Fields{"spec.snapshots.keep": "1"}
-	for _, tag := range []string{"ADA", record.UpdateTag + "1", record.UpdateTag + "2"} {
+	for _, tag := range []string{"ADA", record.UpdateTag + "1", record.UpdateTag + "2", "3" + host.RetryTag, "4" + host.RetryTag} {
 		kept, err := TakeSnapshot(t.Context(), s, k.Live.Key, tag)
 		must(t, err)
 		k.Live.Fields[volume.FieldSnapshot] = volume.Snapshot{Request: volume.Request{Machine: "m1", From: kept.From()}}.Value()
@@ -63,7 +63,7 @@ func TestUpdatesEvictNoSnapshotOfAPerson(t *testing.T) {
 
 	must(t, s.Tidy(t.Context(), 0))
 	left := slices.DeleteFunc(s.List(t.Context()), func(i Item) bool { return i.Role != record.Snapshot })
-	if len(left) != 2 || left[0].Tag != "ADA" || left[1].Tag != record.UpdateTag+"2" {
+	if len(left) != 3 || left[0].Tag != "ADA" || left[1].Tag != record.UpdateTag+"2" {
 		t.Errorf("left: %+v", left)
 	}
 }

@@ -105,7 +105,8 @@ func Fields(at string) []api.Field {
 			Doc: "Whether each update of a workload that uses the volume, or depends on one that does, first takes a snapshot. " +
 				"Only workloads of the volume's namespace count."},
 		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3", Since: features.Data,
-			Doc: "How many snapshots a machine keeps; 1 to 100. Those of automatic updates count separately. They don't count against " +
+			Doc: "How many snapshots a machine keeps; 1 to 100. Those of automatic updates count separately, and so do those of the " +
+				"retries of a failed update. They don't count against " +
 				"size, and stay behind when the volume moves. One that is too many or too old is listed as discarded for another 24h, " +
 				"as long as the disk can spare four times the space of all such snapshots."},
 		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h", Since: features.Data,

@@ -30,14 +30,22 @@ const UpdateTag = "update-"
 // IsKeptSnapshot reports whether data counts among the snapshots that a volume keeps.
 func (d *Data) IsKeptSnapshot() bool { return d.Role == Snapshot && !d.Discarded }
 
-// OfUpdate reports whether an automatic update has taken a snapshot.
-func (d *Data) OfUpdate() bool { return strings.HasPrefix(d.Tag, UpdateTag) }
+// Series returns [host.RetryTag], [UpdateTag], or "" for a person's snapshot. A snapshot evicts only those of its series.
+func (d *Data) Series() string {
+	switch {
+	case strings.HasSuffix(d.Tag, host.RetryTag):
+		return host.RetryTag
+	case strings.HasPrefix(d.Tag, UpdateTag):
+		return UpdateTag
+	}
+	return ""
+}
 
-// Newer counts the snapshots that were taken after one. Those of people and those of automatic updates count separately. It skips the
-// newest until the log has recorded its [Data.From], so that a failed change evicts nothing.
+// Newer counts the snapshots that were taken after one, in its series. It skips the newest until the log has recorded its [Data.From],
+// so that a failed change evicts nothing.
 func (r *Record) Newer(snapshot *Data, recorded string) int64 {
 	later := slices.Clone(r.Data[slices.Index(r.Data, snapshot)+1:])
-	later = slices.DeleteFunc(later, func(d *Data) bool { return !d.IsKeptSnapshot() || d.OfUpdate() != snapshot.OfUpdate() })
+	later = slices.DeleteFunc(later, func(d *Data) bool { return !d.IsKeptSnapshot() || d.Series() != snapshot.Series() })
 	if n := len(later); n > 0 && later[n-1].From() != recorded {
 		return int64(n - 1)
 	}

@@ -64,8 +64,8 @@ func (r Revision) predecessor(c *peer.Core) int {
 
 // wayBack returns the command that undoes a revision. It restores data if a new program has run, and there are snapshots.
 func (r Revision) wayBack(c *peer.Core, hasRun bool) (command string, withData bool) {
-	if _, fault := rollback.FindSet(c, r.Set); fault == nil && hasRun {
-		return "peer rollback " + r.Set + " --with-data", true
+	if command := rollback.CommandWithData(c, r.Set); command != "" && hasRun {
+		return command, true
 	}
 
 	if namespace := r.namespace(); namespace != "" {

@@ -109,7 +109,7 @@ func (p Point) specs(c *peer.Core) (r Restore, revised []api.Key, fault *api.Err
 	return r, revised, nil
 }
 
-// undo returns the edit that gives an object its spec of the point. Unless it uses a volume, the point must have changed it.
+// undo returns the edit that gives an object its spec of the point. Unless it uses a volume, the point or a retry must have changed it.
 func (p Point) undo(c *peer.Core, key api.Key, usesVolume bool) (edit peer.Edit, found bool, fault *api.Error) {
 	incarnations := c.Incarnations(key)
 	of := func(i int, edit peer.Edit) peer.Edit {
@@ -125,6 +125,10 @@ func (p Point) undo(c *peer.Core, key api.Key, usesVolume bool) (edit peer.Edit,
 			edit, fault = Undo(key, o, rev)
 			return of(i, edit), true, fault
 		}
+	}
+	if slices.ContainsFunc(incarnations, p.retriesChange) {
+		edit, fault = At(c, key, p.stamp)
+		return edit, true, fault
 	}
 	if !usesVolume {
 		return peer.Edit{}, false, nil

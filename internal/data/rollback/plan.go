@@ -30,23 +30,36 @@ type Take struct {
 	Machine string
 	// Busy says why it can't be taken now, if that is so.
 	Busy string
+	// Retries is the change set of the first attempt, if this is for a retry.
+	Retries string
+}
+
+// Tag returns the tag of the snapshot, given that of its change set. An estimate has none.
+func (t Take) Tag(ofSet string) string {
+	if ofSet == "" || t.Retries == "" {
+		return ofSet
+	}
+	return ofSet + host.RetryTag
 }
 
 // Mark returns the edit that records the snapshot, which has a tag and is current at a time.
 func (t Take) Mark(tag string, at time.Time) peer.Edit {
-	data := volume.Request{Machine: t.Machine, From: host.FromSnapshot + tag}
+	data := volume.Request{Machine: t.Machine, From: host.FromSnapshot + t.Tag(tag)}
 	return Mark(t.Volume, volume.Snapshot{Request: data, Time: at})
 }
 
 // NewPlan returns the snapshots for a change set with these plans. Unless asked is set, only snapshots.always counts.
-func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool) (p Plan) {
+func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool, neverServed NeverServed) (p Plan) {
 	if !asked && !AnyAlways(c) {
 		return p
 	}
 
 	p.Heads, p.results = map[api.Key]crdt.ID{}, map[api.Key]string{}
+	var failed string
 	for _, v := range Volumes(c, plans, asked) {
-		p.Takes = append(p.Takes, Take{Volume: v.Key, Machine: v.Home(), Busy: Busy(c, v)})
+		take := Take{Volume: v.Key, Machine: v.Home(), Busy: Busy(c, v), Retries: retried(c, plans, v, neverServed)}
+		p.Takes = append(p.Takes, take)
+		failed = cmp.Or(failed, take.Retries)
 		p.Heads[v.Key] = headOf(c, v.Key)
 		if v.Live {
 			p.Warnings = append(p.Warnings, v.Key.String()+" has snapshot: false, so its files are copied while they change")
@@ -57,8 +70,13 @@ func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool) (p Plan) {
 		p.results[key] = plan.Outcome.Result
 		if len(p.Takes) > 0 && IsWorkload(key) {
 			p.Heads[key] = headOf(c, key)
-			p.Warnings = append(p.Warnings, unfinishedRollout(c, plan)...)
+			if failed == "" {
+				p.Warnings = append(p.Warnings, unfinishedRollout(c, plan)...)
+			}
 		}
+	}
+	if failed != "" {
+		p.Warnings = append(p.Warnings, "change set "+failed+" has not worked, so a rollback with data returns to before that")
 	}
 
 	changes := slices.ContainsFunc(plans, func(p peer.ObjectPlan) bool { return p.Outcome.Result == "changed" })

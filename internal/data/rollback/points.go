@@ -18,6 +18,8 @@ type Point struct {
 	// Halts lists further workloads whose pods stop during a return to it.
 	Halts []api.Key
 	stamp uint64
+	// retries has the change sets that a return to it undoes too; see [withRetries].
+	retries []string
 	// cancelled means that it is a restore that was ended before all its volumes had switched.
 	cancelled bool
 }
@@ -26,6 +28,8 @@ type Point struct {
 type Snapshot struct {
 	Volume api.Key
 	volume.Snapshot
+	// Set is the change set that it was taken for: the point's, or one of its retries.
+	Set string
 }
 
 // Points returns all points, oldest first. Their snapshots may have expired, and their volumes may have been deleted.
@@ -57,7 +61,7 @@ func addPoints(bySet map[string]*Point, key api.Key, o *crdt.Object) {
 		}
 		if snapshot, ok := snapshotIn(rev); ok {
 			last = cmp.Or(bySet[SetOf(rev)], &Point{Set: SetOf(rev), stamp: rev.Stamp})
-			last.Snapshots, bySet[last.Set] = append(last.Snapshots, Snapshot{key, snapshot}), last
+			last.Snapshots, bySet[last.Set] = append(last.Snapshots, Snapshot{key, snapshot, last.Set}), last
 		}
 	}
 }
@@ -72,17 +76,18 @@ func snapshotIn(rev crdt.Rev) (volume.Snapshot, bool) {
 
 // FindSet returns the point of a change set.
 func FindSet(c *peer.Core, set string) (Point, *api.Error) {
-	for _, p := range Points(c) {
+	points := Points(c)
+	for i, p := range points {
 		if p.Set == set {
-			return p, nil
+			return withRetries(points, i), nil
 		}
 	}
 	const format = "change set %s took no snapshots, or does not exist; `peer history` marks those that took some"
 	return Point{}, api.Errorf(api.NotFound, format, set)
 }
 
-// Find returns the last point that changed an object. If to is not empty, the object had that revision before. A key with
-// only a namespace stands for the volumes there, and takes no revision.
+// Find returns the last point that changed an object, or the first attempt that it retries. If to is not empty, the object had that
+// revision before. A key with only a namespace stands for the volumes there, and takes no revision.
 func Find(c *peer.Core, key api.Key, to string) (Point, *api.Error) {
 	number, err := strconv.ParseUint(to, 10, 64)
 	if to != "" && err != nil {
@@ -93,16 +98,14 @@ func Find(c *peer.Core, key api.Key, to string) (Point, *api.Error) {
 		return findIn(c, key.Namespace)
 	}
 
-	incarnations := c.Incarnations(key)
-	for _, p := range slices.Backward(Points(c)) {
-		if p.cancelled {
-			continue
-		}
-		for _, o := range incarnations {
-			if rev, ok := p.changeOf(o); ok && (to == "" || numberOf(o, rev.Parents) == number) {
-				return p, nil
-			}
-		}
+	changes := func(p Point) bool {
+		return slices.ContainsFunc(c.Incarnations(key), func(o *crdt.Object) bool {
+			rev, ok := p.changeOf(o)
+			return ok && (to == "" || numberOf(o, rev.Parents) == number)
+		})
+	}
+	if p, found := findLast(c, changes); found {
+		return p, nil
 	}
 
 	if to != "" {
@@ -114,14 +117,26 @@ func Find(c *peer.Core, key api.Key, to string) (Point, *api.Error) {
 
 // findIn returns the last point with a snapshot in a namespace.
 func findIn(c *peer.Core, namespace string) (Point, *api.Error) {
-	for _, p := range slices.Backward(Points(c)) {
-		if !p.cancelled && slices.ContainsFunc(p.Snapshots, func(s Snapshot) bool { return s.Volume.Namespace == namespace }) {
-			return p, nil
-		}
+	isThere := func(p Point) bool {
+		return slices.ContainsFunc(p.Snapshots, func(s Snapshot) bool { return s.Volume.Namespace == namespace })
+	}
+	if p, found := findLast(c, isThere); found {
+		return p, nil
 	}
 	const format = "no workload is called %s, and no change in a namespace of that name took snapshots; " +
 		"write a workload of another namespace as NAMESPACE/NAME"
 	return Point{}, api.Errorf(api.NotFound, format, namespace)
+}
+
+// findLast returns the last wanted point, or the first wanted attempt that it retries.
+func findLast(c *peer.Core, wanted func(Point) bool) (Point, bool) {
+	points := Points(c)
+	for i, p := range slices.Backward(points) {
+		if !p.cancelled && wanted(p) {
+			return firstAttempt(points, i, wanted), true
+		}
+	}
+	return Point{}, false
 }
 
 // changeOf returns the point's change of an object.

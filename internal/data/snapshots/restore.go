@@ -98,7 +98,7 @@ func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.Rollb
 func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv1.VolumeSnapshot, err error) {
 	for _, s := range p.Snapshots {
 		i := slices.IndexFunc(all.GetData(), func(d *apiv1.VolumeData) bool {
-			return wire.KeyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == p.Set
+			return wire.KeyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == s.Set
 		})
 		switch {
 		case i >= 0:
@@ -109,7 +109,7 @@ func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv
 				s.Volume, s.Machine)
 		default:
 			return nil, api.Errorf(api.NotFound, "%s no longer has the data of %s from before change set %s: it has expired, was erased, "+
-				"or was restored already. Nothing was changed; `peer volume ls` lists the data that is left", s.Machine, s.Volume, p.Set)
+				"or was restored already. Nothing was changed; `peer volume ls` lists the data that is left", s.Machine, s.Volume, s.Set)
 		}
 	}
 	return list, nil

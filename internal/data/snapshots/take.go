@@ -13,10 +13,16 @@ import (
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
+
+// Plan returns the snapshots for a change set with these plans; see [rollback.NewPlan].
+func Plan(c *peer.Core, plans []peer.ObjectPlan, asked bool) rollback.Plan {
+	return rollback.NewPlan(c, plans, asked, project.NeverServed)
+}
 
 // Taker takes the snapshots of change sets. It checks no rights.
 type Taker struct {
@@ -33,7 +39,10 @@ func (t Taker) each(ctx context.Context, p rollback.Plan, tag string) []*apiv1.V
 	return fanout.Map(p.Takes, fanout.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
 		answer := &apiv1.VolumeSnapshot{Problem: v.Busy}
 		if answer.Problem == "" {
-			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: wire.KeyTo(v.Volume), Tag: tag})
+			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: wire.KeyTo(v.Volume), Tag: v.Tag(tag)})
+		}
+		if v.Retries != "" {
+			answer.Evicts = "" // the home has assumed a first attempt
 		}
 		answer.Key, answer.Machine = wire.KeyTo(v.Volume), v.Machine
 		return answer

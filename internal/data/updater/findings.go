@@ -39,9 +39,7 @@ func failureOf(c *peer.Core, s *subject) (f failure) {
 		return f
 	}
 
-	if _, fault := rollback.FindSet(c, set); fault == nil {
-		f.withData = "peer rollback " + set + " --with-data"
-	}
+	f.withData = rollback.CommandWithData(c, set)
 	return f
 }
 

@@ -10,6 +10,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
@@ -57,7 +58,7 @@ func (s Snapshots) plan(c *peer.Core, plans []peer.ObjectPlan) rollback.Plan {
 	if s == NoSnapshots {
 		return rollback.Plan{}
 	}
-	return rollback.NewPlan(c, plans, s == AllSnapshots)
+	return snapshots.Plan(c, plans, s == AllSnapshots)
 }
 
 // mayMark fails unless the caller may record the snapshots of a plan beside some edits, and all peers understand that.
