@@ -22,6 +22,7 @@ func (c oneVolume) Users(api.Key) []*lifecycle.Object  { return []*lifecycle.Obj
 
 func (oneVolume) Cached(_ *lifecycle.Object, compute func() any) any { return compute() }
 func (oneVolume) Done(*lifecycle.Object, string) bool                { return false }
+func (oneVolume) Object(api.Key) (*lifecycle.Object, bool)           { return nil, false }
 
 func TestTheMachineOfASynchronousCopyKeepsTheImages(t *testing.T) {
 	object := func(kind, step string, out lifecycle.Outputs) *lifecycle.Object {
