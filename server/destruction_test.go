@@ -279,3 +279,11 @@ func TestARollbackWithDataFindsADiscardedSnapshot(t *testing.T) {
 	s.rest()
 	s.wantIntact()
 }
+
+func TestAWorkloadMaySayThatItsFilesAreDisposable(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(workload("Pod shop/db", "args: [x]", "disposable: true"))
+	if !m.fieldsOf(shopApp.String()).Bool("spec.disposable") {
+		t.Error("the field was taken for the mark of a fork's volume, and removed")
+	}
+}

@@ -59,7 +59,7 @@ func lifted(c *peer.Core, settings fork.Fork) (edits []peer.Edit) {
 	for _, key := range append(keys, keysOf(c, settings.Name)...) {
 		before := confine.Written(c, key).Clone()
 		delete(before, job.FieldInherited)
-		e := confine.Patch(peer.Edit{Key: key}, before, withoutSleep(confine.Unmark(before), settings))
+		e := confine.Patch(peer.Edit{Key: key}, before, withoutSleep(confine.Unmark(key, before), settings))
 		if len(e.Unset) > 0 {
 			edits = append(edits, e)
 		}

@@ -30,7 +30,7 @@ type Result struct {
 // Applies reports whether [Edits] has anything to do.
 func Applies(c *peer.Core, edits []peer.Edit) bool {
 	return slices.ContainsFunc(edits, func(e peer.Edit) bool {
-		return len(marksOf(e.Fields)) > 0 || fork.Is(c.Cluster(nil), namespace.Of(e.Key)) || checkNotGone(c, e) != nil
+		return len(marksOf(e.Key, e.Fields)) > 0 || fork.Is(c.Cluster(nil), namespace.Of(e.Key)) || checkNotGone(c, e) != nil
 	})
 }
 
@@ -59,8 +59,8 @@ func Edits(c *peer.Core, edits []peer.Edit) (r Result, fault *api.Error) {
 		keep := true
 		if inFork {
 			e, keep = forks[name].Edit(e)
-		} else if len(marksOf(e.Fields)) > 0 { // an export of a fork must neither fence its new project, nor make its data disposable
-			e.Fields = Unmark(e.Fields)
+		} else if len(marksOf(e.Key, e.Fields)) > 0 { // an export of a fork must neither fence its new project, nor make its data disposable
+			e.Fields = Unmark(e.Key, e.Fields)
 		}
 		if keep {
 			r.Edits = append(r.Edits, e)
@@ -163,10 +163,10 @@ func checkNotGone(c *peer.Core, e peer.Edit) *api.Error {
 		"and `peer fork --lift %[1]s` frees its name for an ordinary project", f.Name, f.Source)
 }
 
-// Unmark returns fields without those that only a fork has.
-func Unmark(f api.Fields) api.Fields {
+// Unmark returns the fields of an object without those that only a fork has.
+func Unmark(key api.Key, f api.Fields) api.Fields {
 	f = f.Clone()
-	for _, path := range marksOf(f) {
+	for _, path := range marksOf(key, f) {
 		delete(f, path)
 		if declared, isOfPod := declaredVolume(path); isOfPod && len(f.Sub(declared)) == 0 {
 			f[declared+".type"] = api.Str("directory")
@@ -175,12 +175,13 @@ func Unmark(f api.Fields) api.Fields {
 	return f
 }
 
-var marks = []string{fork.WorkloadMark, fork.NamespaceMark, volume.FieldDisposable, job.FieldInherited}
+var marks = []string{fork.WorkloadMark, fork.NamespaceMark, job.FieldInherited}
 
-func marksOf(f api.Fields) (paths []string) {
+func marksOf(key api.Key, f api.Fields) (paths []string) {
 	for path := range f {
 		_, isOfPod := declaredVolume(path)
-		if isOfPod || slices.Contains(marks, path) || api.Below(path, fork.Group) {
+		isOfVolume := volume.Is(key) && path == volume.FieldDisposable // a workload has a field of that name for people
+		if isOfPod || isOfVolume || slices.Contains(marks, path) || api.Below(path, fork.Group) {
 			paths = append(paths, path)
 		}
 	}
@@ -199,8 +200,8 @@ func keepFence(e peer.Edit) peer.Edit {
 		return e
 	}
 
-	e.Fields = Unmark(e.Fields)
+	e.Fields = Unmark(e.Key, e.Fields)
 	e.Fields[fork.NamespaceMark] = api.Str("true")
-	e.Unset = slices.DeleteFunc(slices.Clone(e.Unset), func(path string) bool { return len(marksOf(api.Fields{path: ""})) > 0 })
+	e.Unset = slices.DeleteFunc(slices.Clone(e.Unset), func(path string) bool { return len(marksOf(e.Key, api.Fields{path: ""})) > 0 })
 	return e
 }
