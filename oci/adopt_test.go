@@ -4,6 +4,7 @@ package oci
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -73,5 +74,31 @@ func succeeds(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestImageVolumeStaysInPlaceIfANewerImageDeclaresAnotherLevel(t *testing.T) {
+	for _, volumes := range [][2]string{{"/data/db", "/data"}, {"/data", "/data/db"}} {
+		t.Run(volumes[0], func(t *testing.T) {
+			f := newBareFixture(t)
+			run := func(version int) {
+				var archive bytes.Buffer
+				spec := app("wait")
+				spec.Image = fmt.Sprint("localhost/level:", version)
+				config := v1.Config{Volumes: map[string]struct{}{volumes[version]: {}}}
+				succeeds(t, testimage.Build(f.ctx, &archive, testimage.Options{Ref: spec.Image, Binary: shared.binary, Config: config}))
+				_, err := f.Images().Import(f.ctx, &archive)
+				succeeds(t, err)
+				f.ensure(spec)
+			}
+
+			run(0)
+			file := volumes[0] + "/file"
+			f.output("app", "/bin/probe", "write", file, "written")
+			run(1)
+			if out, _ := f.output("app", "/bin/probe", "cat", file); out != "written" {
+				t.Errorf("the newer image reads %q from %s", out, file)
+			}
+		})
 	}
 }

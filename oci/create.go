@@ -88,7 +88,7 @@ func (c *Containers) create(
 	if err != nil {
 		return nil, err
 	}
-	spec.Mounts = append(volumes, spec.Mounts...)
+	spec.Mounts = append(volumes, keepingSubpathOwners(spec.Mounts)...)
 	pod.NetNS = networkOf(pod, spec)
 	return c.createTask(ctx, pod, spec, rec, image)
 }

@@ -15,6 +15,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"starling.dev/starling/host"
 	"starling.dev/starling/oci/testimage"
 )
 
@@ -98,6 +99,12 @@ func TestImageVolumeLastsAsLongAsItsPod(t *testing.T) {
 
 	if err := f.Containers().Remove(f.ctx, f.pod.ID); err != nil || !kept() {
 		t.Errorf("a stop has emptied it: %v", err)
+	}
+
+	own := f.imageVolumesDir(f.pod.ID, "app")
+	succeeds(t, errors.Join(f.Containers().Remove(f.ctx, f.pod.ID), os.RemoveAll(own), os.Symlink(t.TempDir(), own)))
+	if _, err := f.Containers().Ensure(f.ctx, f.pod, []host.ContainerSpec{spec}); err == nil {
+		t.Error("a link has led the mount out of the volume")
 	}
 
 	err := errors.Join(f.Containers().Remove(f.ctx, f.pod.ID), f.SweepImageVolumes(func(string) bool { return false }))

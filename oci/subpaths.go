@@ -43,9 +43,19 @@ func pinSubpaths(cfg Config, podID string, spec host.ContainerSpec) (pins []subp
 		}
 
 		mounts[i].Source, mounts[i].FromImage = pin.At, m.FromImage && info.IsDir()
-		mounts[i].Root = host.Attributes{} // a subpath keeps the owner that a container has given it
 	}
 	return pins, mounts, nil
+}
+
+// keepingSubpathOwners returns mounts whose subpaths keep the owner that a container has given them.
+func keepingSubpathOwners(mounts []host.Mount) []host.Mount {
+	mounts = slices.Clone(mounts)
+	for i, m := range mounts {
+		if m.Subpath != "" {
+			mounts[i].Root = host.Attributes{}
+		}
+	}
+	return mounts
 }
 
 // unpin removes pins once a task has its own mounts, or has failed to get them.

@@ -91,7 +91,7 @@ func TestALinkThatAppearsDuringTheStartHasNoEffect(t *testing.T) {
 func TestRemovalUnmountsTheSubpathsOfAnInterruptedStart(t *testing.T) {
 	f, spec, volume := newFixture(t), app(), volumeWith(t, "mkdir a; touch a/file")
 	spec.Isolation.DockerDefaults = true
-	spec.Mounts = []host.Mount{{Source: volume, Subpath: "a"}, {Source: volume, Subpath: "missing"}}
+	spec.Mounts = []host.Mount{{Source: volume, Subpath: "a"}, {Source: volume, Subpath: "missing", FromImage: true}}
 	for range 2 {
 		if _, _, err := pinSubpaths(f.cfg, f.pod.ID, spec); err == nil || !strings.Contains(err.Error(), "has no subpath missing") {
 			t.Error(err)
