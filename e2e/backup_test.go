@@ -60,6 +60,8 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 
 	beside := []string{"lab", "exec", "--name", labName, "1", "--", old.peer, "restore", file, "--data", t.TempDir()}
 	says(t, old.program(t, "", beside...).String(), "exit code 4", "m1 still answers", "m2 still answers", "m3 still answers", "--yes")
+	check(t, old.lab.KillPeer(3))
+	says(t, old.program(t, "", beside...).String(), "exit code 4", "a machine without a peer still answers at "+old.lab.Address(3).String())
 	says(t, old.program(t, "", append(beside, "--yes")...).String(), "exit code 0", "restored the cluster")
 
 	c, dir := newLab(t, built.peer, 3) // removes the old lab

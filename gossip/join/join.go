@@ -166,7 +166,7 @@ func dialJoin(ctx context.Context, conf *tls.Config, addr string) (*tls.Conn, er
 	raw, err := dialer.DialContext(ctx, "tcp", addr)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return nil, fmt.Errorf("%w: connection refused by %s; check that `peer` is running there, and the port (%v)", ErrNoPeer, addr, err)
+		return nil, fmt.Errorf("%w: connection refused by %s; check that `peer` is running there, and the port (%w)", ErrNoPeer, addr, err)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %s can't be reached; check the address, and that no firewall blocks TCP to that port (%v)", ErrNoPeer, addr, err)
 	}
