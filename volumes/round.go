@@ -99,18 +99,30 @@ func (s *Store) send(ctx context.Context, n *volumeDir, d *record.Data, round ro
 	defer abort(nil)
 	return s.call(ctx, round, round.patience(), func(r io.Reader, w io.Writer) (err error) {
 		from := mirror.Source{Progress: func(done, total int64) { n.progress.Store(&Progress{round.To, done, total}) }}
-		if round.Purpose == host.SendCopy && !round.Volume.Live {
-			return s.snapshot(ctx, round.Volume, d, "copy", func(ctx context.Context, dir string, files []mirror.File) error {
-				defer context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })()
-				from.Dir, from.Files = dir, files
-				return mirror.Send(r, w, from)
-			})
+		var hasBegun bool
+		sendFiles := func(ctx context.Context, dir string, files []mirror.File) error {
+			defer context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })()
+			hasBegun = true
+			from.Dir, from.Files = dir, files
+			return mirror.Send(r, w, from)
 		}
-		from.Dir, from.Live = n.disk(d).data(), true
-		if from.Files, err = mirror.Scan(from.Dir); err != nil {
-			return err
+		sendHome := func(ctx context.Context) error {
+			files, err := mirror.Scan(n.disk(d).data())
+			if err != nil {
+				return err
+			}
+			from.Live = true
+			return sendFiles(ctx, n.disk(d).data(), files)
 		}
-		return mirror.Send(r, w, from)
+		if round.Purpose != host.SendCopy || round.Volume.Live {
+			return sendHome(ctx)
+		}
+
+		err = s.snapshot(ctx, round.Volume, d, "copy", sendFiles)
+		if !hasBegun && n.mayPauseInstead(ctx, d, round, err) {
+			return s.paused(ctx, n, d.Name, sendHome)
+		}
+		return err
 	})
 }
 

@@ -78,6 +78,8 @@ type volumeDir struct {
 	unmounts  atomic.Int64 // changes when a pair unmounts some data
 	progress  atomic.Pointer[Progress]
 	copied    sync.Map // of copyTime, by machine
+	// swapping keeps the spare file from being overwritten while a reader still has it open as the record.
+	swapping sync.RWMutex
 }
 
 // semaphore is a lock whose wait ends with a context. Its capacity is 1.
@@ -140,7 +142,9 @@ func (n *volumeDir) file() string { return filepath.Join(n.dir, "record.json") }
 // read returns the record of the data that exists. Directories that it does not know count as set aside.
 func (n *volumeDir) read() (*record.Record, error) {
 	r := &record.Record{}
+	n.swapping.RLock()
 	raw, err := os.ReadFile(n.file())
+	n.swapping.RUnlock()
 	if err == nil {
 		err = json.Unmarshal(raw, r)
 	}
@@ -183,10 +187,13 @@ func (n *volumeDir) updateWith(create func(disk) error, change func(*record.Reco
 		}
 	}
 	after, err := json.MarshalIndent(r, "", "\t")
-	if err != nil || bytes.Equal(before, after) {
-		return err
+	if err == nil && !bytes.Equal(before, after) {
+		err = cmp.Or(os.MkdirAll(n.dir, 0o700), n.store(after))
 	}
-	return cmp.Or(os.MkdirAll(n.dir, 0o700), fsync.Replace(n.file(), after))
+	if err == nil && len(r.Data) > 0 {
+		n.keepSpare(len(after))
+	}
+	return err
 }
 
 // Hold implements host.Volumes.
