@@ -275,6 +275,7 @@ func TestVolumeBackup(t *testing.T) {
 	c.must(t, 1, "delete", "volume/pg-0-data", "--yes")
 	c.must(t, 1, "wait", "volume/pg-0-data", "--for", "deleted")
 	c.must(t, 1, "rollback", "volume/pg-0-data")
+	c.must(t, 1, "rollback", "deployment/pg")
 	c.awaitSaid(t, 1, "its last backup began", "why", "volume/pg-0-data", "--details")
 	if after := c.must(t, 1, "volume", "backups", "pg-0-data"); after != backups {
 		t.Errorf("a revocation and an undone deletion have changed the backups from\n%s\nto\n%s", backups, after)
