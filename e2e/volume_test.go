@@ -264,7 +264,7 @@ func TestVolumeBackup(t *testing.T) {
 		return finish(t, exec.Command("restic", "--no-cache", "--no-lock", "-r", target+"/default.pg-0-data", "snapshots"))
 	}
 	says(t, c.ask(t, 1, "another-password", "secret", "set", "pg-backup", "password").String(), "exit code 0", "peer volume revoke")
-	c.awaitSaid(t, 1, "an earlier password still opens", "why", "volume/pg-0-data", "--details")
+	c.awaitSaid(t, 1, "another password still opens", "why", "volume/pg-0-data", "--details")
 	refuses(t, c.ask(t, 1, "", "volume", "revoke", "pg-0-data"), "add --yes")
 	says(t, withOldPassword().out, "snapshots")
 	says(t, c.must(t, 1, "volume", "revoke", "pg-0-data", "--yes"), "only the current password")

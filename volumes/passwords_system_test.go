@@ -77,6 +77,12 @@ func TestAnEarlierPasswordWorksUntilItIsRevoked(t *testing.T) {
 		t.Errorf("after a rollback: %+v; want that the first password works again", saved)
 	}
 
+	r.history = []string{"third"} // a cluster that was restored from an earlier backup
+	r.settings.Revoked = r.step(t).OtherKeys
+	if saved := r.step(t); !strings.Contains(saved.KeyFailure, "is newer") || !r.opens("first") {
+		t.Errorf("after revoking a newer key: %+v; want that it stays", saved)
+	}
+
 	r.history = []string{"of another cluster"}
 	if _, err := r.Backup(t.Context(), r.volume, r.settings); !errors.Is(err, restic.ErrWrongPassword) {
 		t.Errorf("without any password that works: %v", err)

@@ -54,7 +54,7 @@ func ofPasswords(v State) (list []finding.Finding) {
 	if len(keys.Others) > 0 {
 		list = append(list, finding.Finding{
 			Object: v.Key, Code: otherPasswords, Severity: finding.Notice,
-			Sentence: fmt.Sprintf("an earlier password still opens the backups of %s; their repository has %d keys", v.Key, len(keys.Others)+1),
+			Sentence: fmt.Sprintf("another password still opens the backups of %s; their repository has %d keys", v.Key, len(keys.Others)+1),
 			Remedy: finding.Advise("Keep the password in %s outside of the cluster. An admin can then remove all others with "+
 				"`peer volume revoke %s`.", source, v.Key),
 		})

@@ -73,20 +73,20 @@ func (r Repository) withPassword(password string) Repository {
 // Rekey removes the revoked keys, except the one in use, and gives the secret's password a key if it has none. It returns the IDs of
 // the other keys that remain, also after a failure if it has listed them.
 func (r Repository) Rekey(ctx context.Context, revoked []string) (others []string, err error) {
-	current, others, err := r.keys(ctx)
+	current, listed, err := r.keys(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	var kept []string
-	for _, id := range others {
-		if !slices.Contains(revoked, id) {
-			kept = append(kept, id)
+	for _, other := range listed {
+		if !slices.Contains(revoked, other.ID) {
+			kept = append(kept, other.ID)
 			continue
 		}
-		if _, failed := r.run(ctx, "", "key", "remove", id); failed != nil {
-			kept = append(kept, id)
-			err = fmt.Errorf("remove an earlier password: %w", failed)
+		if failed := r.removeKey(ctx, other, current); failed != nil {
+			kept = append(kept, other.ID)
+			err = fmt.Errorf("remove a password: %w", failed)
 		}
 	}
 	if r.wanted == "" || trimmed(r.wanted) == r.Secret[Password] {
@@ -96,7 +96,19 @@ func (r Repository) Rekey(ctx context.Context, revoked []string) (others []strin
 	if failed := r.addKey(ctx, len(kept)+1); failed != nil {
 		return kept, fmt.Errorf("add the new password: %w", failed)
 	}
-	return append(kept, current), err
+	return append(kept, current.ID), err
+}
+
+// removeKey removes a key, unless it is newer than the current one. A cluster that was restored for a rehearsal would otherwise lock
+// its original out.
+func (r Repository) removeKey(ctx context.Context, other, current key) error {
+	if other.Created > current.Created {
+		const format = "the key %s is newer than that of the password in %s, so another cluster may use it; " +
+			"to remove it, first set a new password"
+		return fmt.Errorf(format, other.ID, r.SecretName)
+	}
+	_, err := r.run(ctx, "", "key", "remove", other.ID)
+	return err
 }
 
 // addKey adds a key for the wanted password, to a repository that has some number of keys.
@@ -118,28 +130,32 @@ func (r Repository) addKey(ctx context.Context, keys int) error {
 	return err
 }
 
-// keys returns the short ID of the key in use, and those of the others in order.
-func (r Repository) keys(ctx context.Context) (current string, others []string, err error) {
+// key is an entry of restic's list of keys.
+type key struct {
+	ID      string
+	Current bool
+	Created string // as [time.DateTime], so the text sorts by time
+}
+
+// keys returns the key in use, and the others in order, with short IDs.
+func (r Repository) keys(ctx context.Context) (current key, others []key, err error) {
 	out, err := r.run(ctx, "", "key", "list", "--json", "--no-lock")
 	if err != nil {
-		return "", nil, err
+		return key{}, nil, err
 	}
-	var list []struct {
-		ID      string
-		Current bool
-	}
+	var list []key
 	if err := json.Unmarshal(out, &list); err != nil {
-		return "", nil, fmt.Errorf("read restic's list of keys: %w", err)
+		return key{}, nil, fmt.Errorf("read restic's list of keys: %w", err)
 	}
 
-	for _, key := range list {
-		id := key.ID[:min(8, len(key.ID))] // some versions print all of it
-		if key.Current {
-			current = id
+	for _, k := range list {
+		k.ID = k.ID[:min(8, len(k.ID))] // some versions print all of it
+		if k.Current {
+			current = k
 		} else {
-			others = append(others, id)
+			others = append(others, k)
 		}
 	}
-	slices.Sort(others)
+	slices.SortFunc(others, func(a, b key) int { return strings.Compare(a.ID, b.ID) })
 	return current, others, nil
 }

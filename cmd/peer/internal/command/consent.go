@@ -47,7 +47,7 @@ func (c *Parts) WithConsent(ctx context.Context, send func(confirmed bool) error
 	switch {
 	case c.consent.agreed:
 	case !c.Term.HasTerminal():
-		return errors.New("nothing was changed, and the data stays; to go on without a terminal, add --yes")
+		return errors.New("nothing was changed; to go on without a terminal, add --yes")
 	case !c.Term.Confirm(ctx, "Go on?"):
 		return errors.New("nothing was changed")
 	}
