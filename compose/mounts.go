@@ -183,6 +183,7 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		s.mountPasted(at, name, v)
 		return
 	}
+	s.refuseEmptyParent(name, v.Target)
 	if s.rootOf(name) != name {
 		s.written(source, name)
 		s.mountPart(at, name)

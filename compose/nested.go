@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -19,7 +22,7 @@ import (
 
 // findRoots fills roots. The volumes that exist decide first, so no change of the files takes a directory away from its data.
 func (p *conversion) findRoots(ctx context.Context, c Cluster) error {
-	p.roots = map[string]string{}
+	p.roots, p.hasOwnVolume = map[string]string{}, map[string]bool{}
 	writable := p.relativeMounts(p.source.AllServices())
 
 	for name := range writable {
@@ -34,6 +37,8 @@ func (p *conversion) findRoots(ctx context.Context, c Cluster) error {
 		}
 		if root == "" {
 			root = outermost(name, writable)
+		} else {
+			p.hasOwnVolume[root] = true
 		}
 		if root != name {
 			p.roots[name] = root
@@ -128,6 +133,25 @@ func (p *conversion) rootOf(name string) string {
 		return root
 	}
 	return name
+}
+
+// refuseEmptyParent refuses a new mount of a directory if it would lack the data of one inside it, which has a volume of its own.
+func (s *service) refuseEmptyParent(name, target string) {
+	deployed := s.deployed[s.in.Name]
+	for at := range deployed { // the order has no effect
+		if api.Match("spec.containers.*.mounts.*.path", at) && deployed.String(at) == path.Join("/", target) {
+			return
+		}
+	}
+
+	own := s.relativeMounts(types.Services{s.in.Name: s.source.Services[s.in.Name]})
+	for _, inner := range slices.Sorted(maps.Keys(s.hasOwnVolume)) {
+		rest, isInside := below(name, inner)
+		if _, isMounted := own[inner]; isInside && inner != name && !isMounted {
+			s.refuse("volumes", "%s would not show the data in %s, which has a volume of its own; also mount ./%[2]s:%s",
+				name, inner, path.Join(target, rest))
+		}
+	}
 }
 
 // mountPart mounts a directory as a part of its root's volume.

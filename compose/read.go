@@ -191,6 +191,8 @@ type conversion struct {
 	// hasCluster means that the deployed objects are known.
 	hasCluster bool
 	deployed   map[string]api.Fields // the workloads in the cluster, by service
+	// hasOwnVolume has those directories around or inside of mounted ones that have a volume in the cluster.
+	hasOwnVolume map[string]bool
 	// roots maps the mounted directories that are parts of another's volume to that other one. All are relative.
 	roots  map[string]string
 	builds []Build

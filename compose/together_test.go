@@ -128,6 +128,9 @@ func TestADirectoryInsideAnotherIsAPartOfIt(t *testing.T) {
 		"the names only look alike": {outer: "./data:/m", inner: "./data2:/m", want: "data data2"},
 	} {
 		in := cluster{{Kind: "Volume", Namespace: "p", Name: c.existing}: {"spec.type": api.Str("directory")}}
+		if c.isSplit { // the outer mount is not new
+			in.applyAll(t, `a: {image: a, volumes: ["./data:/m", "./data/up:/m/up"]}`)
+		}
 		services := fmt.Sprintf(`a: {image: a, volumes: [%q]}, b: {image: b, volumes: [%q]}`, c.outer, c.inner)
 		for range 2 {
 			p, _ := in.plan(t, services, Options{Cluster: in})
@@ -137,6 +140,18 @@ func TestADirectoryInsideAnotherIsAPartOfIt(t *testing.T) {
 			maps.Copy(in, p.Objects)
 		}
 	}
+}
+
+func TestANewMountAroundAVolumeDoesNotBeginEmpty(t *testing.T) {
+	const writer = `a: {image: a, volumes: ["./data/up:/m"]}`
+	c := cluster{}
+	c.applyAll(t, writer)
+
+	_, err := read(t, writer+`, b: {image: b, volumes: ["./data:/d"]}`, Options{Cluster: c})
+	if err == nil || !strings.Contains(err.Error(), "also mount ./data/up:/d/up") {
+		t.Errorf("got %v, want a refusal that names the missing mount", err)
+	}
+	c.applyAll(t, writer+`, b: {image: b, volumes: ["./data:/d", "./data/up:/d/up"]}`)
 }
 
 func TestALocalFileDoesNotEndAPartOfAVolume(t *testing.T) {
