@@ -96,6 +96,20 @@ func TestFailoverAtTheEndOfAMove(t *testing.T) {
 	d.wantOn(t, d.home)
 }
 
+// A round for a copy takes a snapshot, for which a full disk has no room.
+func TestAMoveToAMachineWithoutACopyNeedsNoSnapshot(t *testing.T) {
+	d := newDatabase(t, "failover")
+	third := d.machines[slices.IndexFunc(d.machines, func(m *machine) bool { return m != d.home && m != d.spare })]
+	var purposes []host.Purpose
+	d.home.host.volumes.Sent = func(p host.Purpose) { purposes = append(purposes, p) }
+
+	d.ask(volume.Request{Machine: third.name})
+	d.wantOn(t, third)
+	if !slices.Contains(purposes, host.SendAhead) {
+		t.Errorf("the rounds had the purposes %v, want some that only send ahead", purposes)
+	}
+}
+
 func TestFailoverBeforeTheNewHomeHasMadeACopy(t *testing.T) {
 	d := newDatabase(t, "failover")
 	d.spare.host.volumes.Reach = nil

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
@@ -25,8 +26,8 @@ func sendAhead(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifec
 
 	v := r.volume(in)
 	s := host.Send{To: r.Target, Purpose: host.SendAhead, Images: r.Images, Pods: append([]string{}, r.Pods.Value...)}
-	if r.Copies > 0 {
-		s.Purpose = host.SendCopy // a failover may need the target's copy
+	if slices.Contains(r.Assigned, r.Target) { // a failover may need its copy; other rounds need no room for a snapshot
+		s.Purpose = host.SendCopy
 	}
 
 	out := sendStatus{Full: codec.Decode[sendStatus](in.Previous).Full}

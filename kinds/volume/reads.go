@@ -197,6 +197,8 @@ type transferReads struct {
 
 type sendReads struct {
 	transferReads
+	// Assigned are the machines that should have a copy.
+	Assigned []string `path:"status.copies"`
 	podImages
 	sendRound
 }
