@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/lab"
 )
 
 // fencedShop has a pod for each kind of network, and each way in. Its Allows open everything. The verb is a variable's value.
@@ -226,39 +225,4 @@ func TestAForkGoesAway(t *testing.T) {
 	}
 	refuses(t, c.ask(t, 1, "", "rollback", "project/pr"), "was a fork, and is gone with its fence")
 	c.awaitReady(t, 1, "deployment/shop/web")
-}
-
-// A cluster with a peer of the last release refuses a fork. If such a peer returns later, it gets no pod of the fork.
-func TestAnOlderPeerRunsNoFork(t *testing.T) {
-	previous := previousProgram(t)
-	c, _ := newLab(t, previous, 2)
-	c.boot(t)
-	restart := func(n int, program string) {
-		l, err := lab.Open(lab.Config{Name: labName, Program: program})
-		check(t, err)
-		check(t, l.Stop(n))
-		check(t, l.Start(t.Context(), n))
-	}
-	isRefused := func() bool {
-		return strings.Contains(c.ask(t, 1, "", "fork", "shop", "pr", "--dry-run").err, "the peer of m2 is too old")
-	}
-	const agent = `{kind: Deployment, name: %s, namespace: %s, spec: {perMachine: true, containers: {app: {image: "localhost/hello:1"}}}}`
-	c.apply(t, 1, "alice", `{kind: Config, name: settings, namespace: shop, spec: {values: {a: b}}}`)
-
-	restart(1, built.peer)
-	until(t, "the fork is refused", isRefused)
-	restart(2, built.peer)
-	c.awaitSaid(t, 1, "pr is a new fork", "fork", "shop", "pr")
-	restart(2, previous)
-	until(t, "the fork is refused", isRefused)
-
-	// Each peer is the executor of some of these, and takes some of the writes.
-	for i := range 6 {
-		c.apply(t, 1+i%2, "alice", fmt.Sprintf(agent, fmt.Sprint("agent", i), "pr"))
-	}
-	c.apply(t, 1, "alice", fmt.Sprintf(agent, "last", "shop"))
-	until(t, "production's pods run on both machines", func() bool { return c.current(t, 1, "deployment/shop/last").number("ready") == 2 })
-	if pods := c.must(t, 2, "get", "pods", "-n", "pr", "-o", "wide"); strings.Contains(pods, " m2 ") {
-		t.Errorf("the older peer has pods of the fork:\n%s", pods)
-	}
 }

@@ -54,16 +54,16 @@ test("replicas and edits reach the app that is shown, and not its namesake", asy
   const { click, sees, field, plan, agree } = personAt(page);
   const project = (name) => page.getByRole("rowgroup").filter({ hasText: `Project ${name}` });
   await click("link", "Apps");
-  await click("button", "One more", project("default"));
+  await click("button", "One more", project("team"));
   await agree();
-  await sees("2/2", project("default"));
-  await sees("1/1", project("team"));
+  await sees("2/2", project("team"));
+  await sees("1/1", project("default"));
 
-  await project("default").getByRole("textbox").fill("1");
+  await project("team").getByRole("textbox").fill("1");
   await page.keyboard.press("Enter");
   await sees("Scale hello from 2 to 1");
   await agree();
-  await sees("1/1", project("default"));
+  await sees("1/1", project("team"));
 
   await click("link", "hello", project("default"));
   await click("link", "Spec");
