@@ -29,7 +29,7 @@ var offlineCommands = []string{"config", "context", "demo-image", "import", "lab
 
 // selectors choose what a command acts on. An empty one, as from a variable that is not set, would choose the default instead: the live
 // volume, production, or the current cluster.
-var selectors = []string{"as", "at", "lab", "machine", "on", "project", "replace", "socket", "to"}
+var selectors = []string{"as", "at", "lab", "machine", "on", "project", "socket", "to"}
 
 // flagConflict says that a command doesn't use some flags if another is given, or with absent, if it is not.
 type flagConflict struct {
@@ -85,9 +85,15 @@ func refuseUnusedFlags(cmd *cobra.Command) error {
 		case conflict.command != name || i < 0:
 		case conflict.absent && !given(conflict.other):
 			return fmt.Errorf("--%s needs --%s", conflict.unused[i], conflict.other)
-		case !conflict.absent && given(conflict.other):
+		case !conflict.absent && given(conflict.other) && !nameTheSame(cmd, conflict.unused[i], conflict.other):
 			return fmt.Errorf("--%s has no effect with --%s; leave one of them out", conflict.unused[i], conflict.other)
 		}
 	}
 	return nil
+}
+
+// nameTheSame reports whether two flags have the same text as their values, so that neither is ignored.
+func nameTheSame(cmd *cobra.Command, one, other string) bool {
+	a, b := cmd.Flag(one).Value, cmd.Flag(other).Value
+	return a.Type() == "string" && a.String() == b.String()
 }
