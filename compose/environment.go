@@ -20,7 +20,7 @@ func (v *variables) escapedIn(text string) (names []string) {
 
 // environment converts the container's variables. Passwords go into the project's secret.
 func (s *service) environment() {
-	take(&s.in.EnvFiles) // the loader has read them
+	hasFiles := len(take(&s.in.EnvFiles)) > 0 // the loader has read them
 	for name, value := range take(&s.in.Environment) {
 		if value == nil { // as in Compose, the container doesn't get it
 			continue
@@ -54,6 +54,30 @@ func (s *service) environment() {
 			}
 		}
 		s.out[at] = api.Str(text)
+	}
+	if hasFiles {
+		s.noteChangedEnvironment()
+	}
+}
+
+// noteChangedEnvironment names the variables that differ from those of the deployed container. The Compose files don't show the ones of
+// an env_file.
+func (s *service) noteChangedEnvironment() {
+	deployed, at := s.deployed[s.in.Name], s.environmentPath(s.in)
+	if deployed == nil {
+		return
+	}
+
+	var changed []string
+	for _, name := range unique(slices.Concat(deployed.Keys(at), s.out.Keys(app+"env"))) {
+		before, after := deployed[api.Child(at, name)], s.out[api.Child(app+"env", name)]
+		isSealed := before != "" && after != "" && reference.MatchString(before+after) // the peer compares those
+		if before != after && !isSealed {
+			changed = append(changed, name)
+		}
+	}
+	if len(changed) > 0 {
+		s.note("the environment of %s changes in %s", s.in.Name, strings.Join(changed, ", "))
 	}
 }
 

@@ -325,3 +325,20 @@ func TestTheVariablesOfIncludedProjectsSurviveTheirFiles(t *testing.T) {
 		t.Errorf("with two values, it gives %v, want a refusal", err)
 	}
 }
+
+func TestTheChangedVariablesOfAnEnvFileAreNamed(t *testing.T) {
+	const file = `services: {a: {image: a, env_file: app.env, environment: {URL: "pg://a:${DB_PASSWORD}@db"}}}`
+	with := func(lines string) checkout {
+		return checkout{files: map[string]string{"app.env": lines, ".env": "DB_PASSWORD=a-very-long-secret"}}
+	}
+	c := cluster{}
+	c.mustDeploy(t, file, with("SAME=1\nOTHER=1\nGONE_TOKEN=a-very-long-token"))
+
+	changed := with("SAME=1\nOTHER=2\nNEW=1")
+	if notes := c.mustDeploy(t, file, changed); !strings.Contains(notes, "changes in GONE_TOKEN, NEW, OTHER") {
+		t.Errorf("the notes are %q", notes)
+	}
+	if notes := c.mustDeploy(t, file, changed); strings.Contains(notes, "changes") {
+		t.Errorf("without a change, the notes are %q", notes)
+	}
+}
