@@ -61,7 +61,7 @@ test("replicas and edits reach the app that is shown, and not its namesake", asy
 
   await project("team").getByRole("textbox").fill("1");
   await page.keyboard.press("Enter");
-  await sees("Scale hello from 2 to 1");
+  await sees("Scale team/hello from 2 to 1");
   await agree();
   await sees("1/1", project("team"));
 
