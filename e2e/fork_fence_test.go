@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
 )
 
 // fencedShop has a pod for each kind of network, and each way in. Its Allows open everything. The verb is a variable's value.
