@@ -142,7 +142,7 @@ func TestADirectoryInsideAnotherIsAPartOfIt(t *testing.T) {
 	}
 }
 
-func TestANewMountAroundAVolumeDoesNotBeginEmpty(t *testing.T) {
+func TestAnAddedMountAroundAVolumeDoesNotBeginEmpty(t *testing.T) {
 	const writer = `a: {image: a, volumes: ["./data/up:/m"]}`
 	c := cluster{}
 	c.applyAll(t, writer)
