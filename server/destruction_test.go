@@ -181,7 +181,7 @@ func TestOnlyAnAdminErasesAtOnce(t *testing.T) {
 		if values, data := s.vault.List(), s.volumes.List(t.Context()); len(values)+len(data) > 0 {
 			t.Errorf("deleted before: %t; left are %v and %v", deletedBefore, values, data)
 		}
-		s.bob.apply(shopSpecs...) // nothing could come back, so nobody is asked
+		s.bob.apply(shopSpecs...) // nothing could come back, so there is no question
 	}
 }
 

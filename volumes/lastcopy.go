@@ -67,7 +67,7 @@ func (s *Store) askHome(ctx context.Context, request round) (begun bool, err err
 	return begun, err
 }
 
-// sendLastCopy answers the request for a last round. The data only goes to a machine that a manager has chosen for it, whoever asks.
+// sendLastCopy answers the request for a last round. The data only goes to a machine that a manager has chosen for it.
 func (s *Store) sendLastCopy(ctx context.Context, request round, caller chunks) error {
 	v := s.Known(ctx, request.Volume.Key).Live
 	isExpected := v != nil && v.Version() == request.Volume.Claim.Version(request.Volume.ID) && v.Receives(request.To)

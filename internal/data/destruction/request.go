@@ -22,7 +22,7 @@ type Request struct {
 // DeletesData reports whether an edit deletes a volume or a secret.
 func DeletesData(e peer.Edit) bool { return e.Deletes() && peer.HoldsData(e.Key) }
 
-// Limit returns the edits without the deletions that nobody has named, and with the erasures that the consent asks for. The notes name
+// Limit returns the edits without the deletions that need a name, and with the erasures that the consent asks for. The notes name
 // what stays.
 func (r Request) Limit(c *peer.Core, caller access.Caller) (edits []peer.Edit, notes []string, _ *api.Error) {
 	for _, e := range r.Edits {

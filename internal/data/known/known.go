@@ -1,4 +1,4 @@
-// Package known tells a machine's store of volumes what the log says about a name. The store decides by that which data may go.
+// Package known gives a machine's store of volumes the logged state of a name. The store decides by that which data may go.
 package known
 
 import (

@@ -29,7 +29,7 @@ func (w Writer) limitDeletions(ctx context.Context, set Set) (_ Set, notes []str
 	return set, notes, err
 }
 
-// checkLosses fails unless the person has agreed to the losses of a change set. Nobody is asked about one that would be refused anyway.
+// checkLosses fails unless the person has agreed to the losses of a change set. One that would be refused anyway gets no question.
 func (s Set) checkLosses(c *peer.Core, author string, prepared []peer.Edit) *api.Error {
 	question := s.Consent.Require(s.destruction().Losses(c, prepared))
 	if question == nil {

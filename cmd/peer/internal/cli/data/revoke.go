@@ -18,7 +18,7 @@ A new password is added to the repository, and the earlier ones keep working, si
 outside of the cluster. This command removes them, and any key that was added with restic. It takes an admin, lists
 the keys, and asks.
 
-restic does not encrypt the data again, so whoever has opened the repository before may have kept its master key.
+restic does not encrypt the data again, so an earlier user of the repository may have kept its master key.
 After a leak, also change the credentials of the storage, or send the backups to a new place.`
 
 // volumeAction is the work of a subcommand of `peer volume`. It gets the last argument.
