@@ -39,7 +39,8 @@ func (k disk) dropSnapshot(purpose string) error {
 		return err
 	}
 	if k.sized() {
-		_ = run("xfs_spaceman", "-c", "prealloc", k.at("fs")) // otherwise XFS frees it a little later
+		// Otherwise XFS frees it a little later. Without an option, the command does nothing and succeeds. -m 0 means files of any size.
+		_ = run("xfs_spaceman", "-c", "prealloc -m 0", k.at("fs"))
 	}
 	return nil
 }

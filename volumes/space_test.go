@@ -98,3 +98,23 @@ func TestSnapshotOfACrashedPeerIsRemoved(t *testing.T) {
 
 	must(t, h.overwrite(15, func() {}))
 }
+
+func TestSpaceOfADroppedSnapshotIsFreeAtOnce(t *testing.T) {
+	h := sizedHome(t, 100<<20)
+	must(t, os.MkdirAll(h.disk.snapshot("copy"), 0o700))
+	table, err := os.Create(h.disk.snapshot("copy") + "/table")
+	must(t, err)
+
+	// XFS frees a deleted file in the background, which takes long if it has many extents.
+	const block = 4096
+	for extent := range int64(15000) {
+		must(t, unix.Fallocate(int(table.Fd()), 0, 2*block*extent, block))
+	}
+	must(t, table.Close())
+
+	must(t, h.disk.dropSnapshot("copy"))
+
+	if used := h.disk.used(); used > 1<<20 {
+		t.Errorf("%d bytes are still in use, want at most 1 MiB", used)
+	}
+}
