@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/internal/auth/access"
 )
 
-// Consent is what a person has agreed to. The zero value destroys nothing outside of forks.
+// Consent records a person's agreement. The zero value destroys nothing outside of forks.
 type Consent struct {
 	// Confirmed is the answer to an error with the code Unconfirmed.
 	Confirmed bool

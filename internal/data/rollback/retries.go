@@ -12,8 +12,8 @@ import (
 )
 
 // A retry is a change set that follows an update which has never served. Its snapshots have data that the update may have migrated, and
-// the specs before it don't work. So a rollback passes over it, to the first attempt, unless it names the retry. Only the tags of its
-// snapshots record this, since the log does not keep the states that it was judged by.
+// the specs before it don't work. So a rollback skips it and returns to the first attempt, unless it names the retry. Only the tags of
+// its snapshots record this, since the log does not keep the states that it was judged by.
 
 // NeverServed reports whether the change set of a point may have changed data, and no revision has served since.
 type NeverServed func(*peer.Core, Point) bool

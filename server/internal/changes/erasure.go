@@ -57,7 +57,7 @@ func (w Writer) eraseVolumes(ctx context.Context, outcomes []*apiv1.Outcome) (wa
 type unerased struct {
 	// holders have failed to remove some, as they do while a pod uses it.
 	holders map[api.Key][]string
-	// silent have not said what they have.
+	// silent are the machines that have not reported their data.
 	silent []string
 }
 

@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/client"
 )
 
-// operatorMoves has what an operator tries, by the call that does the harm. A move is a command line, or one of [rawRequests], or
+// operatorMoves lists an operator's attempts, by the call that does the harm. A move is a command line, or one of [rawRequests], or
 // several that do harm only together. Its words in capitals are chosen at random, by [operator.expand].
 var operatorMoves = map[string][]string{
 	"Apply": {

@@ -27,7 +27,7 @@ var authorCommands = []string{
 // A group stands for its subcommands.
 var offlineCommands = []string{"config", "context", "demo-image", "import", "lab", "sim", "version"}
 
-// selectors choose what a command acts on. An empty one, as from a variable that is not set, would choose the default instead: the live
+// selectors choose a command's target. An empty one, as from a variable that is not set, would choose the default instead: the live
 // volume, production, or the current cluster.
 var selectors = []string{"as", "at", "lab", "machine", "on", "project", "socket", "to"}
 
