@@ -146,15 +146,23 @@ func inDatabase(sql string) string {
 	return fmt.Sprintf(`until /usr/lib/postgresql/*/bin/psql -h pg postgres -c "%s"; do sleep 0.2; done; `, sql)
 }
 
-// awaitUpdate waits until a deployment has had an update. That may take until the next full minute.
+// awaitUpdate waits until a deployment has had an update.
 func (c *cluster) awaitUpdate(t *testing.T, n int, name string) {
 	t.Helper()
+	c.awaitInHistory(t, n, name, "update to")
+}
+
+// awaitInHistory waits for a change that takes long by design. An update waits for the next full minute. Its undoing waits for
+// three crashes, and then for a command that may have asked for it. That takes longest if the first crash is reported after the
+// pod's first second, since the old pod is gone by then.
+func (c *cluster) awaitInHistory(t *testing.T, n int, name, text string) {
+	t.Helper()
 	for range 150 {
-		if strings.Contains(c.must(t, n, "history", name), "update to") || !wake.After(t.Context(), time.Second) {
+		if strings.Contains(c.must(t, n, "history", name), text) || !wake.After(t.Context(), time.Second) {
 			return
 		}
 	}
-	t.Fatal("no update: ", c.ask(t, n, "", "why", name))
+	t.Fatalf("the history lacks %q: %v", text, c.ask(t, n, "", "why", name))
 }
 
 func TestDeploymentsFollowTheirTags(t *testing.T) {
@@ -185,7 +193,8 @@ func TestDeploymentsFollowTheirTags(t *testing.T) {
 	f.publish(t, inDatabase("alter table people drop column if exists name")+"exit 1", "shop")
 	f.reset(true)
 	c.apply(t, 1, "alice", followers(true))
-	c.awaitUpdate(t, 2, "shop")
+	c.awaitInHistory(t, 2, "shop", "the update has failed")
+	c.awaitInHistory(t, 2, "bad", "undo the failed change set")
 	for name, text := range map[string]string{
 		"down": "can't reach registry", "limited": "too many requests", "report": "has an update", "bad": "was undone", "shop": "--with-data",
 	} {
