@@ -1,7 +1,8 @@
-// Package secretname knows the names that people give to secrets. It is pure.
+// Package secretname tells credentials from other values, by their names and forms. It is pure.
 //
-// Its rules differ in the cost of a mistake. [Is] and [GuardsData] lead to warnings, and so must rarely be wrong. The patterns
-// [Password] and [Token] hide a value, and [MayOccurIn] withholds a whole text, so they must rarely miss.
+// [Credentials] is the rule: its results are masked in output, and stay through a rollback. The others differ in the cost of a mistake.
+// [IsObvious] leads to refusals and [GuardsData] to warnings, so they must rarely be wrong. The patterns [Password] and [Token] find
+// values in a text that no secret has, and [MayOccurIn] withholds a whole text, so they must rarely miss.
 package secretname
 
 import "starling.dev/starling/internal/base/lazy"

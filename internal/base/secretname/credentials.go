@@ -1,0 +1,176 @@
+package secretname
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"starling.dev/starling/internal/base/lazy"
+)
+
+// maxScanned is the size of the largest value that is searched for credentials. A larger one is data, and no setting.
+const maxScanned = 1 << 20
+
+var (
+	switchValue = lazy.Regexp(`(?i)^(|0|1|yes|no|on|off|true|false|none|null)$`)
+	filePath    = lazy.Regexp(`^(file://)?(\.{1,2}|/(run|etc|var|opt|usr|home|root|app|srv|mnt|tmp|data|config|certs?|keys?|secrets?))/` +
+		`[\w./-]+$|^/[\w./-]+\.[a-z\d]{2,4}$`)
+
+	privateKey = lazy.Regexp(`-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?s:.*?))(?:-----END|$)`)
+	knownToken = lazy.Regexp(`\b(eyJ[\w-]{8,}\.[\w.-]+|(?:gh[opsur]_|github_pat_|glpat-|xox[abps]-|[sr]k_(?:live|test)_|whsec_|sk-)` +
+		`[\w-]{16,})`)
+	// assignment matches a setting in a connection string, a query, a command line, or a file of most formats.
+	assignment = lazy.Regexp(`([A-Za-z][\w.-]*)["']?[ \t]*(?:=>|=|:[ \t]|["']:|["'],)[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\s;&"']+))`)
+	// directive matches a setting without an equals sign, as in redis.conf or a command's flag.
+	directive = lazy.Regexp(`(?m)(?:^[ \t]*|--)([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"'=:-][^\s;]*))(?:;|[ \t]*$|[ \t]+-)`)
+
+	address     = lazy.Regexp(`://[^\s"'<>]*`)
+	urlPassword = lazy.Regexp(`^://[^:/]*:(\D.*|\d+[^\d/].*|\d+)@`)
+	urlToken    = lazy.Regexp(`^(?:https?)://([^:/@]+)@`)
+	// goPassword matches the DSN of Go's driver for MySQL, which has no scheme.
+	goPassword = lazy.Regexp(`^[\w.-]+:(\S+)@(?:tcp|unix)\(`)
+	hookURL    = lazy.Regexp(`^://(hooks\.|[^/]*/(.*/)?(web)?hooks?/|api\.telegram\.org/|hc-ping\.com/)`)
+	token      = lazy.Regexp(`^[\w+/=.~-]{20,}$`)
+)
+
+// IsCredential reports whether a named value is a credential, or contains one.
+func IsCredential(name, value string) bool { return len(Credentials(name, value)) > 0 }
+
+// Credentials returns the credentials in a named value, sorted, each once. The name is that of a variable or a file, or empty.
+//
+// The result has the whole value, without surrounding space, if its name or its randomness says so. It also has the parts that their
+// form gives away: the password of a URL or a connection string, the token of a DSN or a webhook, a private key, a file's passwords.
+func Credentials(name, value string) []string {
+	value = strings.TrimSpace(value)
+	if len(value) > maxScanned {
+		return nil
+	}
+
+	says := hintOf(name)
+	found := slices.Concat(inAddresses(value, says == webhook), inSettings(value), groups(privateKey(), value), groups(knownToken(), value))
+	if isWhole(says, value) {
+		found = append(found, value)
+	}
+
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+// IsObvious reports whether a named value has a password beyond reasonable doubt. It leads to refusals, so it must rarely be wrong.
+func IsObvious(name, value string) bool {
+	value = strings.TrimSpace(value)
+	if hintOf(name) == certain && isWhole(certain, value) {
+		return true
+	}
+	return privateKey().MatchString(value) || slices.ContainsFunc(address().FindAllString(value, -1), urlPassword().MatchString)
+}
+
+// isWhole reports whether a value as a whole is a credential.
+func isWhole(says hint, value string) bool {
+	if switchValue().MatchString(value) || filePath().MatchString(value) {
+		return false
+	}
+
+	switch says {
+	case certain, likely:
+		return true
+	case possible:
+		return !strings.ContainsAny(value, " \n") && strings.ContainsFunc(value, unicode.IsLetter)
+	case unknown, webhook:
+		return looksRandom(value)
+	}
+	return false
+}
+
+// looksRandom reports whether a text is long, and changes between digits and letters, or to upper case, more often than names do.
+func looksRandom(text string) bool {
+	if !token().MatchString(text) {
+		return false
+	}
+
+	changes := 0
+	for i := 1; i < len(text); i++ {
+		a, b := rune(text[i-1]), rune(text[i])
+		crosses := (unicode.IsDigit(a) && unicode.IsLetter(b)) || (unicode.IsLetter(a) && unicode.IsDigit(b))
+		if crosses || (unicode.IsLower(a) && unicode.IsUpper(b)) {
+			changes++
+		}
+	}
+	return changes*4 >= len(text)
+}
+
+// inAddresses returns the credentials of the URLs in a text. isHook says that they are webhooks.
+func inAddresses(text string, isHook bool) (found []string) {
+	found = groups(goPassword(), text)
+	for rest := text; strings.Contains(rest, "://"); {
+		at := strings.Index(rest, "://")
+		scheme := rest[strings.LastIndexFunc(rest[:at], func(r rune) bool { return !unicode.IsLetter(r) })+1 : at]
+		one := address().FindString(rest[at:])
+		if next := strings.Index(one[1:], "://"); next >= 0 {
+			one = one[:next+1]
+		}
+		rest = rest[at+len(one):]
+
+		logins := append(groups(urlPassword(), one), groups(urlToken(), scheme+one)...)
+		for _, login := range logins {
+			found = append(found, login)
+			if decoded, err := url.PathUnescape(login); err == nil {
+				found = append(found, decoded)
+			}
+		}
+		if len(logins) == 0 && strings.HasPrefix(scheme, "http") {
+			found = append(found, inPath(one, isHook || hookURL().MatchString(one))...)
+		}
+	}
+	return found
+}
+
+// inPath returns the tokens in the path and the query of a URL without its scheme.
+func inPath(address string, isHook bool) (found []string) {
+	parts := strings.FieldsFunc(address[len("://"):], func(r rune) bool { return strings.ContainsRune("/?&=#", r) })
+	for _, part := range parts[min(1, len(parts)):] {
+		isWord := len(part) < 16 && !strings.ContainsFunc(part, unicode.IsDigit)
+		if looksRandom(part) || (isHook && !isWord && len(part) >= 8) {
+			found = append(found, part)
+		}
+	}
+	return found
+}
+
+// inSettings returns the values of those settings in a text that are named like a credential.
+func inSettings(text string) (found []string) {
+	for _, m := range directive().FindAllStringSubmatch(text, -1) {
+		if value := m[2] + m[3] + m[4]; hintOf(m[1]) == certain && isWhole(certain, value) {
+			found = append(found, value)
+		}
+	}
+
+	for rest := text; ; {
+		at := assignment().FindStringSubmatchIndex(rest)
+		if at == nil {
+			return found
+		}
+
+		m := assignment().FindStringSubmatch(rest[at[0]:at[1]])
+		value := m[2] + m[3] + m[4]
+		says := hintOf(m[1])
+		if (says == certain && isWhole(says, value)) || (says == likely && looksRandom(value)) {
+			found = append(found, value)
+			rest = rest[at[1]:]
+		} else {
+			rest = rest[at[3]:] // the value may hold further settings
+		}
+	}
+}
+
+// groups returns the first group of each match, without surrounding space.
+func groups(pattern *regexp.Regexp, text string) (list []string) {
+	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
+		if group := strings.TrimSpace(m[1]); group != "" {
+			list = append(list, group)
+		}
+	}
+	return list
+}
