@@ -47,10 +47,12 @@ const (
 	Forks = 18
 	// Retention adds the day for which deleted data is kept, and the fields that say which data a program needs.
 	Retention = 19
+	// Privacy adds closed projects and ports, the secret values of a revision, and exemptions for what existed before.
+	Privacy = 20
 )
 
 // Latest returns the level of this program.
-func Latest() int { return Retention }
+func Latest() int { return Privacy }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
