@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/daemon/internal/syncports"
 	"starling.dev/starling/daemon/internal/tunnels"
 	"starling.dev/starling/internal/auth/podsocket"
+	"starling.dev/starling/internal/data/exemptions"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/internal/data/updater"
@@ -69,23 +70,24 @@ type Daemon struct {
 	syncPorts  *syncports.Table
 	programs   *server.Programs
 	// scanned says whether the startup scan has finished in this process.
-	scanned   atomic.Bool
-	names     *standby.Primary
-	api       *server.Server
-	volumes   *volumes.Store
-	syncStore *volumes.SyncStore
-	vault     *vault.Follower
-	upgrader  *upgrade.Upgrader
-	pressure  *pressure.Monitor
-	prober    *probes.Prober
-	sleeper   *sleep.Sleeper
-	relays    *portrelay.Relays
-	advisor   *advisor.Advisor
-	updater   *updater.Updater
-	trials    *project.Follower
-	meter     *usage.Meter
-	metrics   *metrics.Port
-	alerts    *alerting.Sender
+	scanned    atomic.Bool
+	names      *standby.Primary
+	api        *server.Server
+	volumes    *volumes.Store
+	syncStore  *volumes.SyncStore
+	vault      *vault.Follower
+	upgrader   *upgrade.Upgrader
+	pressure   *pressure.Monitor
+	prober     *probes.Prober
+	sleeper    *sleep.Sleeper
+	relays     *portrelay.Relays
+	advisor    *advisor.Advisor
+	updater    *updater.Updater
+	exemptions exemptions.Recorder
+	trials     *project.Follower
+	meter      *usage.Meter
+	metrics    *metrics.Port
+	alerts     *alerting.Sender
 
 	// The components above call each other through these parts. A component may get a part's methods before the part
 	// is complete, because nothing calls them before Run. See [Daemon.connect] and [Daemon.buildHost].

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/images"
+	"starling.dev/starling/internal/data/exemptions"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/logs/shipping"
@@ -33,6 +34,8 @@ func (d *Daemon) buildServer(context.Context) (err error) {
 	}
 	d.updater = updater.New(updater.Config{Query: d.core.Query, Commit: commitAs(updater.Author), Registry: d.runtime.Images(), Now: time.Now})
 	d.trials = &project.Follower{Query: d.core.Query, Commit: commitAs(project.Author)}
+	d.exemptions = exemptions.Recorder{Core: d.core, Commit: commitAs(exemptions.Author), Log: d.cfg.Logger}
+	d.facts.Exempt = d.exemptions.Begin
 
 	d.api, err = server.New(d.serverConfig())
 	if err != nil {

@@ -160,6 +160,7 @@ func (d *Daemon) apiTasks() []Task {
 		named("one-off commands", func(ctx context.Context) error { return server.SweepOneOffs(ctx, d.api) }),
 		named("forks", func(ctx context.Context) error { return server.ExpireForks(ctx, d.api) }),
 		named("trials", func(ctx context.Context) error { return d.trials.Run(ctx, d.core.Turned) }),
+		named("exemptions", func(ctx context.Context) error { return d.exemptions.Run(ctx, d.core.Turned) }),
 		named("metrics", d.metrics.Run),
 		named("upgrade", d.runUpgrader),
 	}

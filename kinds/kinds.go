@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/machine"
@@ -30,6 +31,7 @@ var All = func() []lifecycle.Kind {
 		allow.Kind(),
 		config.Kind(),
 		deployment.Kind(),
+		exemption.Kind(),
 		job.Kind(),
 		machine.Kind(),
 		namespace.Kind(),

@@ -38,6 +38,8 @@ type Facts struct {
 	CheckSync func() error
 	// CheckFloor fails if the machine must not report; see [Floor.Check].
 	CheckFloor func(context.Context) error
+	// Exempt keeps the earlier defaults for what exists. It must succeed before the machine reports its feature level.
+	Exempt func(context.Context) error
 	// Faults returns the latest faults of the container runtime and the disks.
 	Faults         func() pressure.Faults
 	RuntimeVersion func(context.Context) (string, error)
@@ -80,6 +82,9 @@ func (f *Facts) OwnPrefix() netip.Prefix { return f.Own }
 // Probe returns the machine's inventory.
 func (f *Facts) Probe(ctx context.Context) (host.MachineFacts, error) {
 	if err := f.CheckFloor(ctx); err != nil {
+		return host.MachineFacts{}, err
+	}
+	if err := f.Exempt(ctx); err != nil {
 		return host.MachineFacts{}, err
 	}
 

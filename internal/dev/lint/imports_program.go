@@ -16,7 +16,7 @@ func daemonRules() []Rule {
 			"internal/data/pair/drbd", "internal/machine/devices", "internal/machine/stephost", "peer/voters",
 			"netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "server", "store", "upgrade", "vault",
 			"volumes",
-			"internal/data/project", "internal/data/updater",
+			"internal/data/exemptions", "internal/data/project", "internal/data/updater",
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",

@@ -148,6 +148,9 @@ func dataRules() []Rule {
 			"api", "crdt", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
 			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},
+		{Of: "internal/data/exemptions", Own: []string{
+			"api", "internal/data/project", "kinds/exemption", "kinds/features", "lifecycle", "peer",
+		}},
 		{Of: "internal/data/updater", Own: []string{
 			"api", "api/v1", "crdt", "internal/auth/access", "internal/data/project", "internal/data/rollback", "internal/diagnose/finding",
 			"internal/machine/sources", "internal/spec/admit", "internal/spec/fork", "internal/spec/update", "internal/spec/wire",

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/alert"
+	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/service"
@@ -110,6 +111,8 @@ func (f *Fork) confine(s *spec) (why string) {
 		return "the loop of its kind could act outside"
 	case alert.Is(s.key):
 		return "it sends no alerts"
+	case exemption.Is(s.key):
+		return "it gets the present defaults"
 	case table.IsWorkload():
 		f.workload(s)
 	case IsSite(s.key):

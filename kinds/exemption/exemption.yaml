@@ -1,0 +1,5 @@
+kind: Exemption
+name: open-project
+namespace: shop
+spec:
+  covers: [namespace/shop]

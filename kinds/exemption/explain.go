@@ -1,0 +1,101 @@
+package exemption
+
+import (
+	"fmt"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/lifecycle"
+)
+
+// Code is that of the finding which names an exemption.
+const Code = "Exempt"
+
+func explainer() lifecycle.Explainer {
+	return lifecycle.Explainer{
+		Codes:    []finding.Doc{{Code: Code, Means: "An object keeps a less safe default from before an upgrade."}},
+		Findings: ofExemption,
+		Affects:  ofCovered,
+	}
+}
+
+func ofExemption(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	key := of.Object.Key
+	if of.Object.Deleted {
+		return nil
+	}
+	if key == Upgrade() {
+		return []finding.Finding{unfinished(s.Cluster)}
+	}
+
+	entries := covered(s.Cluster, key)
+	for _, t := range Topics() {
+		if t.Name == key.Name && len(entries) > 0 {
+			return []finding.Finding{t.notice(key, entries)}
+		}
+	}
+	return nil
+}
+
+func unfinished(c lifecycle.Cluster) finding.Finding {
+	f := finding.Finding{Code: Code, Severity: finding.Notice, Sentence: "all objects keep the defaults from before the upgrade"}
+	if behind := features.Behind(c, features.Privacy); behind != "" {
+		f.Sentence += ", since " + behind + " is not upgraded"
+		f.Remedy = finding.Advise("Upgrade that machine, or remove it.")
+	}
+	return f
+}
+
+// ofCovered names the exemptions of an object to a person who asks about it. Lists have one notice for each exemption.
+func ofCovered(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+	o := of.Object
+	if !s.Asked || o.Deleted || o.Fields.Has("spec.parent.object") {
+		return nil
+	}
+
+	names := []api.Key{o.Key}
+	if of.Kind.Table.IsWorkload() {
+		names = append(names, api.Key{Kind: selector.NamespaceKind, Name: o.Key.Namespace})
+	}
+	for _, t := range Topics() {
+		key := Use{Object: o.Key}.Key(t.Name)
+		if entries := naming(covered(s.Cluster, key), names); len(entries) > 0 {
+			list = append(list, t.notice(key, entries))
+		}
+	}
+	return list
+}
+
+// naming returns the entries that name one of some objects.
+func naming(entries []string, objects []api.Key) (list []string) {
+	for _, entry := range entries {
+		named, _, _ := strings.Cut(entry, " ")
+		for _, key := range objects {
+			if named == key.String() {
+				list = append(list, entry)
+			}
+		}
+	}
+	return list
+}
+
+func (t Topic) notice(key api.Key, entries []string) finding.Finding {
+	const mostNamed = 5
+	subject := entries[0]
+	switch {
+	case len(entries) > mostNamed:
+		subject = fmt.Sprintf("each of %s and %d more", strings.Join(entries[:mostNamed], ", "), len(entries)-mostNamed)
+	case len(entries) > 1:
+		subject = "each of " + finding.List(entries)
+	}
+
+	remedy := finding.Run("Then end the exemption with %s.", "peer delete "+key.String())
+	remedy.Text = t.Before + " " + remedy.Text
+	return finding.Finding{
+		Code: Code, Details: finding.Details{Check: t.Name}, Severity: finding.Notice, Remedy: remedy,
+		Sentence: fmt.Sprintf("%s still %s, as before the upgrade, by %s", subject, t.Keeps, key),
+	}
+}
