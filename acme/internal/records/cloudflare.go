@@ -22,7 +22,7 @@ import (
 )
 
 // Cloudflare is a [Provider] for the zones of an account at Cloudflare. It calls the API itself, since libdns has neither its
-// transactions nor its flag proxied. New records are proxied if one of the host's is, so a failover never exposes the machines.
+// transactions nor its flag proxied. A host that is behind Cloudflare's proxy stays behind it: see [Cloudflare.isProxied].
 type Cloudflare struct {
 	url, token string
 	owner      Owner
@@ -72,8 +72,7 @@ func (p *Cloudflare) read(ctx context.Context, host string) (s State, err error)
 	}
 
 	for _, name := range []string{host, claimsName(host, s.zone)} {
-		var found []cloudflareRecord
-		err := p.call(ctx, "/zones/"+p.zones[s.zone]+"/dns_records?per_page=500&name="+url.QueryEscape(name), nil, &found)
+		found, err := p.list(ctx, s.zone, name)
 		if err != nil {
 			return s, err
 		}
@@ -82,6 +81,36 @@ func (p *Cloudflare) read(ctx context.Context, host string) (s State, err error)
 		}
 	}
 	return s, nil
+}
+
+// list returns the records at a name.
+func (p *Cloudflare) list(ctx context.Context, zone, name string) (found []cloudflareRecord, err error) {
+	err = p.call(ctx, "/zones/"+p.zones[zone]+"/dns_records?per_page=500&name="+url.QueryEscape(name), nil, &found)
+	return found, err
+}
+
+// isProxied reports whether visitors reach a host through Cloudflare's proxy: by one of its own records, or else by the nearest
+// wildcard with an address or an alias. The host's first record hides that wildcard.
+func (p *Cloudflare) isProxied(ctx context.Context, s State) (bool, error) {
+	if len(s.Records) > 0 {
+		return slices.ContainsFunc(s.Records, func(r Record) bool { return r.proxied }), nil
+	}
+
+	for name := strings.TrimPrefix(s.host, "*."); name != s.zone; {
+		_, name, _ = strings.Cut(name, ".")
+		found, err := p.list(ctx, s.zone, "*."+name)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(found, cloudflareRecord.leadsVisitors) {
+			return slices.ContainsFunc(found, func(r cloudflareRecord) bool { return r.Proxied }), nil
+		}
+	}
+	return false, nil
+}
+
+func (r cloudflareRecord) leadsVisitors() bool {
+	return r.Type == "A" || r.Type == "AAAA" || r.Type == "CNAME"
 }
 
 // note adds a record at the host, or else at the name of its claims, to a state.
@@ -153,7 +182,10 @@ func (p *Cloudflare) write(ctx context.Context, s State, c change) error {
 		}
 	}
 
-	proxied := slices.ContainsFunc(s.Records, func(r Record) bool { return r.proxied })
+	proxied, err := p.isProxied(ctx, s)
+	if err != nil {
+		return err
+	}
 	for _, a := range c.add {
 		r := cloudflareRecord{Type: dns.TypeToString[typeOf(a)], Name: s.host, Content: a.String(), TTL: seconds}
 		if proxied {

@@ -103,6 +103,33 @@ func TestAReplacementOfAProxiedRecordIsProxied(t *testing.T) {
 	}
 }
 
+func TestTheFirstRecordOfAHostIsProxiedIfItsWildcardIs(t *testing.T) {
+	proxied := cloudflareRecord{Type: "A", Name: "*.example.com", Content: "192.0.2.9", Proxied: true}
+	tunnel := cloudflareRecord{Type: "CNAME", Name: "*.example.com", Content: "tunnel.example.net", Proxied: true}
+	direct := cloudflareRecord{Type: "A", Name: "*.lan.example.com", Content: "192.0.2.9"}
+	mail := cloudflareRecord{Type: "MX", Name: "*.lan.example.com", Content: "mail.example.com"}
+
+	for _, c := range []struct {
+		host    string
+		records []cloudflareRecord
+		want    bool
+	}{
+		{"admin.example.com", []cloudflareRecord{proxied}, true},
+		{"admin.example.com", []cloudflareRecord{tunnel}, true},
+		{"*.lan.example.com", []cloudflareRecord{proxied}, true},
+		{"admin.lan.example.com", []cloudflareRecord{proxied, mail}, true},
+		{"admin.lan.example.com", []cloudflareRecord{proxied, direct}, false},
+		{"example.com", []cloudflareRecord{proxied}, false},
+		{"admin.example.com", nil, false},
+	} {
+		api := &cloudflareAPI{records: c.records}
+		s := keep(t, api.provider(t, "right"), c.host, Goal{Addresses: addrs("192.0.2.1"), TTL: time.Minute})
+		if len(s.Records) != 1 || s.Records[0].proxied != c.want {
+			t.Errorf("%s below %v: got %+v, want one record with proxied %t", c.host, c.records, s.Records, c.want)
+		}
+	}
+}
+
 // raceToRemove lets two writers read the same two records, and each remove the one that the other wants.
 func raceToRemove(t *testing.T, p Provider) {
 	both := keep(t, p, "example.com", Goal{Addresses: addrs("192.0.2.1 192.0.2.2"), TTL: time.Minute})
