@@ -86,7 +86,7 @@ func (p *conversion) guardsInTraefik(front proxy.Container, service string) bool
 	maps.Copy(defined, t.Files)
 	return slices.ContainsFunc(r.routes, func(route hostRoute) bool {
 		a := t.Access(r.labels.Below(route.router), to)
-		applied := slices.Concat(r.access[route.router].Middlewares, proxy.List(r.labels[route.router+".middlewares"]))
+		applied := r.middlewaresOf(route.router)
 		lost := slices.DeleteFunc(a.Middlewares, func(name string) bool { // each proxy has its own files
 			return slices.Contains(applied, name) && !strings.HasSuffix(name, "@file")
 		})

@@ -17,13 +17,13 @@ import (
 // A proxy merges the routes of all projects for a host, but a site belongs to one project. So a guard in one project's labels is lost
 // if the site of another serves its paths. The apply that comes later is refused.
 
-// inventoryGuards lists the project's guards for hosts that it has no site for, each as HOST/PATH.
+// inventoryGuards lists the project's guards for hosts that it has no site for, each as HOST/PATH or .DOMAIN/PATH.
 const inventoryGuards = "spec.values.guards"
 
 // hostGuard is a path of a host for which a label may refuse visitors.
 type hostGuard struct {
 	label      string // its place in the files
-	host, path string
+	host, path string // a host that begins with a dot stands for each host of that domain
 	// settings holds the result of guardSettings for the label's own route, or nil if it has none.
 	settings api.Fields
 }
@@ -39,6 +39,10 @@ func findHostGuards(p *conversion) (guards []hostGuard) {
 						g.settings = guardSettings(p.Namespace, f, g.routeIn(f).At)
 					}
 					guards = append(guards, g)
+					if isWildcard(g.host) && r.mayOutrankHosts(router, g.host) {
+						g.host = strings.TrimPrefix(g.host, "*")
+						guards = append(guards, g)
+					}
 				}
 			}
 		}
@@ -134,6 +138,26 @@ func (g hostGuard) becomesLost(namespace string, before, after api.Fields) bool 
 	return g.isLostIn(namespace, after) && !g.isLostIn(namespace, before)
 }
 
+func (g hostGuard) isForDomain() bool { return strings.HasPrefix(g.host, ".") }
+
+// perHost returns the guard itself, or for a domain one guard for each of its hosts in some sites.
+func (g hostGuard) perHost(sites map[api.Key]api.Fields) (guards []hostGuard) {
+	if !g.isForDomain() {
+		return []hostGuard{g}
+	}
+
+	wildcard := "*" + g.host
+	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
+		for _, host := range sites[key].Strings("spec.hosts") {
+			if isBelow(host, wildcard) {
+				g.host = host
+				guards = append(guards, g)
+			}
+		}
+	}
+	return guards
+}
+
 // siteIn returns the public site that names the guard's host, or the zero key.
 func (g hostGuard) siteIn(sites map[api.Key]api.Fields) api.Key {
 	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
@@ -166,11 +190,13 @@ func (p *Project) trackGuards(ctx context.Context, c Cluster) (string, error) {
 
 	var unserved []string
 	for _, g := range p.guards {
-		if p.Objects[siteKey(p.Namespace, g.host)] != nil {
+		if !g.isForDomain() && p.Objects[siteKey(p.Namespace, g.host)] != nil {
 			continue // that site honours the guard, and the peer refuses a second one for the host
 		}
-		if err := p.refuseLostGuard(ctx, c, g, sites); err != nil {
-			return "", err
+		for _, one := range g.perHost(sites) {
+			if err := p.refuseLostGuard(ctx, c, one, sites); err != nil {
+				return "", err
+			}
 		}
 		unserved = append(unserved, g.host+g.path)
 	}
@@ -224,11 +250,12 @@ func (p *Project) refuseBypasses(ctx context.Context, c Cluster, sites, deployed
 		}
 		for text := range strings.FieldsSeq(api.Fields(o.GetFields()).String(inventoryGuards)) {
 			host, path, _ := strings.Cut(text, "/")
-			g := hostGuard{host: host, path: "/" + path}
-			key := g.siteIn(sites)
-			if p.Objects[key] != nil && !isHandWritten(sites[key]) && g.becomesLost(key.Namespace, deployed[key], sites[key]) {
-				return fmt.Errorf("the labels of project %s may guard %s, which %s would serve without that guard; %s",
-					other, text, key, oneProjectPerHost(key))
+			for _, g := range (hostGuard{host: host, path: "/" + path}).perHost(sites) {
+				key := g.siteIn(sites)
+				if p.Objects[key] != nil && !isHandWritten(sites[key]) && g.becomesLost(key.Namespace, deployed[key], sites[key]) {
+					return fmt.Errorf("the labels of project %s may guard %s%s, which %s would serve without that guard; %s",
+						other, g.host, g.path, key, oneProjectPerHost(key))
+				}
 			}
 		}
 	}

@@ -180,6 +180,7 @@ type conversion struct {
 	shared    []*conversion         // the loaded projects of proxyVariable
 	proxies   *proxies
 	prefixes  []prefixRoute
+	wildcards []wildcardGuard
 	logins    []login
 	loopback  []int // the ports at 127.0.0.1
 	separated bool  // see isSeparated

@@ -135,6 +135,7 @@ func (s *service) site(name string, tls bool) api.Fields {
 
 // finishSites completes the sites, once all services have added their routes.
 func finishSites(p *conversion) {
+	extendWildcardGuards(p)
 	refuseLostGuards(p)
 	for _, route := range p.prefixes {
 		route.settle(p.Objects[route.site])

@@ -173,6 +173,9 @@ func (r traefikRouter) serve(options *routeOptions, port int, tls bool) {
 		s.route(scope.Host, options, port, tls)
 		r.routes = append(r.routes, hostRoute{r.name, scope.Host, scope.Prefix})
 	}
+	if isWildcard(scope.Host) && options.guards() {
+		s.wildcards = append(s.wildcards, wildcardGuard{r, *options, port, tls})
+	}
 }
 
 // outrankedBy returns the router that gets this one's requests in a scope, or "". A router that guards stays beside one without
