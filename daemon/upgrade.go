@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/downgrade"
 	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/mesh"
 	"starling.dev/starling/peer/engine"
@@ -20,7 +21,7 @@ func (d *Daemon) buildUpgrader(context.Context) error {
 		Machines: peers.Upgrades, Turned: d.core.Turned, Sources: peers.ReleaseSources, Log: d.cfg.Logger.With("part", "upgrade"),
 		Health:  func(ctx context.Context) (*apiv1.HealthResponse, error) { return d.api.Health(ctx, nil) },
 		Changed: func() { d.core.Post(context.Background(), engine.Again{Key: d.home.SelfKey(), Step: "inventory"}) },
-		Accept:  d.placedVolumes.AcceptProgram,
+		Accept:  downgrade.Guard{Core: d.core}.Accept,
 	})
 	d.facts.Upgrade = d.upgrader.Report
 	return nil

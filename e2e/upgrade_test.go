@@ -64,7 +64,7 @@ func releaseOf(t *testing.T, key minisign.PrivateKey, version string, program []
 
 // broken returns a release that runs a script in place of the peer.
 func broken(t *testing.T, key minisign.PrivateKey, script string) string {
-	return releaseOf(t, key, "bad", []byte("#!/bin/sh\n[ $1 = version ] && exec echo bad\n"+script))
+	return releaseOf(t, key, "bad", []byte("#!/bin/sh\ncase $1 in version | explain) exec echo bad; esac\n"+script))
 }
 
 // processes returns the process of each pod.

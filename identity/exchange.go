@@ -38,6 +38,9 @@ const usersVersion = 2
 // ranksVersion does the same for a cluster with ranks. A flag follows it, which says whether the cluster has users.
 const ranksVersion = 3
 
+// closedVersion does the same for a cluster whose projects and ports are closed by default. Flags for users and for ranks follow it.
+const closedVersion = 4
+
 // Hello proves that a server belongs to the cluster. It holds the genesis and the records that lead
 // from a root to the server's key, as returned by [Log.Chain].
 type Hello struct {
@@ -47,12 +50,18 @@ type Hello struct {
 	Users bool
 	// Ranks is the cluster's [Snapshot.HasRanks].
 	Ranks bool
+	// Closed says that the cluster's projects and ports are closed by default. The authorisation log does not know that.
+	Closed bool
 }
 
 // Bytes returns the encoded message.
 func (h Hello) Bytes() []byte {
 	e := &encoder{}
 	switch {
+	case h.Closed:
+		e.byte(closedVersion)
+		e.flag(h.Users)
+		e.flag(h.Ranks)
 	case h.Ranks:
 		e.byte(ranksVersion)
 		e.flag(h.Users)
@@ -69,16 +78,19 @@ func (h Hello) Bytes() []byte {
 // ParseHello decodes a Hello. It does not verify it; see [Hello.Verify].
 func ParseHello(b []byte) (Hello, error) {
 	version := byte(messageVersion)
-	if len(b) > 0 && (b[0] == usersVersion || b[0] == ranksVersion) {
+	if len(b) > 0 && b[0] >= usersVersion && b[0] <= closedVersion {
 		version = b[0]
 	}
 	d, err := openMessage(b, version, MaxHello)
 	if err != nil {
 		return Hello{}, fmt.Errorf("decode hello: %w", err)
 	}
-	h := Hello{Users: version == usersVersion, Ranks: version == ranksVersion}
-	if h.Ranks {
+	h := Hello{Users: version == usersVersion, Ranks: version == ranksVersion, Closed: version == closedVersion}
+	if version >= ranksVersion {
 		h.Users = d.flag()
+	}
+	if h.Closed {
+		h.Ranks = d.flag()
 	}
 	raw := d.bytes(maxGenesis)
 	h.Chain = d.list(maxChain)

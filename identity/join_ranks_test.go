@@ -34,6 +34,23 @@ func TestOlderProgramsCannotReadTheHelloOfAClusterWithRanks(t *testing.T) {
 	}
 }
 
+func TestAReleaseWithOpenDefaultsCannotJoinAClosedCluster(t *testing.T) {
+	w, _ := longChain(t, 1)
+	h, err := w.logs["m0"].Hello(publicOf(w.key("m0")))
+	must(t, err)
+	h.Closed = true
+
+	for _, h.Ranks = range []bool{false, true} {
+		h.Users = !h.Ranks
+		if _, err := openMessage(h.Bytes(), ranksVersion, MaxHello); err == nil || !strings.Contains(err.Error(), "upgrade the older") {
+			t.Errorf("a program of version %d: %v", ranksVersion, err)
+		}
+		if got, err := ParseHello(h.Bytes()); err != nil || !got.Closed || got.Ranks != h.Ranks || got.Users != h.Users {
+			t.Errorf("with ranks %v, the hello has ranks %v and users %v: %v", h.Ranks, got.Ranks, got.Users, err)
+		}
+	}
+}
+
 func TestAMembersTokenReplacesOnlyMembers(t *testing.T) {
 	w, _ := longChain(t, 2)
 	must(t, w.sync("m0", "m1"))

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/wire"
 )
@@ -198,7 +199,11 @@ func (d *Driver) Query(ctx context.Context, do func(*Core)) error {
 func (d *Driver) Hello(self ed25519.PublicKey) (hello identity.Hello, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if err := d.Query(ctx, func(c *Core) { hello, err = c.AuthLog().Hello(self) }); err != nil {
+	read := func(c *Core) {
+		hello, err = c.AuthLog().Hello(self)
+		hello.Closed = !exemption.Upgrading(c.Cluster(nil))
+	}
+	if err := d.Query(ctx, read); err != nil {
 		return identity.Hello{}, err
 	}
 	return hello, err

@@ -50,6 +50,13 @@ func TestEverythingIsCoveredDuringAnUpgrade(t *testing.T) {
 		t.Error("a manager is behind, and the port is not covered")
 	}
 
+	other := c.All[1].Results["inventory"].Outputs
+	other[features.Field] = api.Int(features.Privacy)
+	if Covers(c, "ports", port("shop", "80")) {
+		t.Error("one manager that went back has brought the earlier defaults back")
+	}
+
+	delete(other, features.Field)
 	c.Dead["a"] = lifecycle.Member{Alive: true, Untrusted: true}
 	if Covers(c, "ports", port("shop", "80")) {
 		t.Error("a member's report has brought the earlier defaults back")

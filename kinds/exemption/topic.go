@@ -54,8 +54,18 @@ func Covers(c lifecycle.Cluster, topic string, u Use) bool {
 }
 
 // Upgrading reports whether everything is covered, since the exemptions are not recorded yet.
-func Upgrading(c lifecycle.Cluster) bool {
-	return Exists(c, Upgrade()) || features.ManagerBehind(c, features.Privacy) != ""
+func Upgrading(c lifecycle.Cluster) bool { return Exists(c, Upgrade()) || NoManagerUpgraded(c) }
+
+// NoManagerUpgraded reports whether all managers that have reported a release have reported an earlier one. One manager that goes
+// back later thus reopens nothing on the others.
+func NoManagerUpgraded(c lifecycle.Cluster) bool {
+	if features.ManagerBehind(c, features.Privacy) == "" {
+		return false
+	}
+	return !slices.ContainsFunc(c.Objects("Machine"), func(m *lifecycle.Object) bool {
+		name := m.Key.Name
+		return c.Belongs(name) && !c.Member(name).Untrusted && m.Select(features.Field).Int(features.Field) >= features.Privacy
+	})
 }
 
 // Exists reports whether an exemption is in force.

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -40,36 +38,6 @@ func TestTheMachineOfASynchronousCopyKeepsTheImages(t *testing.T) {
 		addPrefetched(refs, c, machine)
 		if len(refs["db:1@sha256:1"]) != want {
 			t.Errorf("%s keeps %v", machine, refs)
-		}
-	}
-}
-
-func TestOnlyASynchronousVolumeRulesOutAnOldRelease(t *testing.T) {
-	const oldRelease, newRelease = "false", "true" // programs that refuse and accept every command
-	for _, c := range []struct {
-		name, program string
-		volume        host.Volume
-		accepted      bool
-	}{
-		{"a plain volume", oldRelease, host.Volume{}, true},
-		{"sync is being turned on", oldRelease, host.Volume{Sync: true}, false},
-		{"sync is being turned off", oldRelease, host.Volume{Claim: host.Claim{Sync: true}}, false},
-		{"a release with sync", newRelease, host.Volume{Sync: true}, true},
-	} {
-		if err := checkProgram(t.Context(), c.program, []volume.State{{}, {Volume: c.volume}}); (err == nil) != c.accepted {
-			t.Errorf("%s: got %v", c.name, err)
-		}
-	}
-}
-
-func TestOnlyAForkRulesOutAReleaseWithoutForks(t *testing.T) {
-	const oldRelease, newRelease = "false", "true"
-	for _, c := range []struct {
-		program, fork string
-		accepted      bool
-	}{{oldRelease, "", true}, {oldRelease, "pr", false}, {newRelease, "pr", true}} {
-		if err := checkForks(t.Context(), c.program, c.fork); (err == nil) != c.accepted {
-			t.Errorf("the program %s with the fork %q: got %v, want accepted=%t", c.program, c.fork, err, c.accepted)
 		}
 	}
 }

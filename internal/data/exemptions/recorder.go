@@ -61,7 +61,7 @@ func (r Recorder) Begin(ctx context.Context) error {
 	return nil
 }
 
-// leavesEarlierRelease reports whether a manager was upgraded and has not reported that, or has restored the backup of an earlier release.
+// leavesEarlierRelease reports whether a manager is the first to be upgraded, or has restored the backup of an earlier release.
 func leavesEarlierRelease(c lifecycle.Cluster, self string) bool {
 	if c.Member(self).Untrusted {
 		return false
@@ -72,7 +72,7 @@ func leavesEarlierRelease(c lifecycle.Cluster, self string) bool {
 		name, status := m.Key.Name, m.Status()
 		behind := features.Lacks(status, features.Privacy)
 		if name == self && status.Has("status.version") {
-			return behind
+			return behind && exemption.NoManagerUpgraded(c)
 		}
 		anyBehind = anyBehind || (behind && !c.Member(name).Untrusted)
 		hasCompany = hasCompany || (name != self && c.Belongs(name))

@@ -34,7 +34,8 @@ func TestOnlyAnUpgradeOrAnOldBackupCoversEverything(t *testing.T) {
 		want    bool
 	}{
 		{"the first of two", earlier, earlier, lifecycle.Member{}, true},
-		{"after a failed trial", earlier, present, lifecycle.Member{}, true},
+		{"after a failed trial", earlier, present, lifecycle.Member{}, false},
+		{"after a member", earlier, present, lifecycle.Member{Untrusted: true}, true},
 		{"a restart", present, earlier, lifecycle.Member{}, false},
 		{"a new cluster", 0, 0, lifecycle.Member{Removed: true}, false},
 		{"a join", 0, earlier, lifecycle.Member{}, false},

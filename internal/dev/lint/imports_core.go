@@ -78,7 +78,7 @@ func coreRules() []Rule {
 	return []Rule{
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "internal/auth/audit", "kinds", "kinds/custom", "kinds/features", "kinds/namespace",
-			"kinds/deployment", "kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
+			"kinds/deployment", "kinds/exemption", "kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
 			"internal/spec/lookup", "internal/spec/update", "internal/machine/stephost",
 		}},
 		{Of: "peer/engine", Own: []string{

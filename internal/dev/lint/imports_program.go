@@ -38,6 +38,7 @@ func daemonPartRules() []Rule {
 			"api", "daemon/internal/pressure", "daemon/internal/settings", "host", "internal/spec/lookup", "kinds/config", "kinds/pod",
 			"kinds/secret", "kinds/volume", "lifecycle", "oci/imagestore", "peer", "peer/engine", "sched",
 		}},
+		{Of: "daemon/internal/downgrade", Own: []string{"api", "kinds", "kinds/exemption", "kinds/features", "lifecycle", "peer"}},
 		{Of: "daemon/internal/inventory", Libraries: system, Own: []string{
 			"api", "daemon/internal/pressure", "gossip", "host", "internal/machine/devices", "internal/machine/memory", "netstack/linux",
 			"kinds/features", "oci", "peer", "peer/engine", "peer/replica",

@@ -14,7 +14,7 @@ import (
 const upgradeHelp = `Upgrade all machines to the release in FILE, a signed archive; name one for each architecture. Each machine tries
 the new version. If it gets worse, it returns to the old version, and the upgrade stops. The upgrade continues
 if you interrupt this command. To go back, name the archive of the old release.
-A release without synchronous volumes is refused while the cluster has one.
+A release that would ignore a field in use, or open something that is closed, is refused.
 
 The machines go in the order of their names; one that already reports the archive's version is skipped. The file
 release.pub in the data directory may hold several further trusted keys. dpkg still lists the old version afterwards.

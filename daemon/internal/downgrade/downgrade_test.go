@@ -1,0 +1,46 @@
+package downgrade
+
+import (
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
+)
+
+func TestAClusterNeedsTheReleaseOfWhatItUses(t *testing.T) {
+	web := api.Key{Kind: "Deployment", Namespace: "shop", Name: "web"}
+	open := exemption.Topic{Name: "open", Uses: func(lifecycle.Cluster) []exemption.Use { return []exemption.Use{{Object: web}} }}
+	listed := &lifecycle.Object{Key: exemption.Key("shop", "open"), Fields: api.Fields{exemption.FieldCovers: api.List(web.String())}}
+	replicates := &lifecycle.Object{Key: web, Fields: api.Fields{"spec.replicates": "true"}}
+
+	for _, tt := range []struct {
+		name    string
+		objects []*lifecycle.Object
+		level   int
+		harm    string
+	}{
+		{"a safer default in force", nil, features.Privacy, "exemption/shop/open"},
+		{"only exempt objects", []*lifecycle.Object{listed}, features.Floor, "one release at a time"},
+		{"an unfinished upgrade", []*lifecycle.Object{{Key: exemption.Upgrade()}}, features.Floor, "one release at a time"},
+		{"a new field", []*lifecycle.Object{listed, replicates}, features.Retention, "spec.replicates of deployment/shop/web"},
+	} {
+		c := kindtest.NewCluster()
+		c.All = append(c.All, tt.objects...)
+		got := needOf(c, []exemption.Topic{open})
+		if got.level != tt.level || !strings.Contains(got.harm, tt.harm) {
+			t.Errorf("%s: got %+v; want level %d, and %q", tt.name, got, tt.level, tt.harm)
+		}
+	}
+}
+
+func TestEachLevelSinceTheFloorHasAFieldToAskFor(t *testing.T) {
+	for level := features.Floor; level <= features.Latest(); level++ {
+		if fieldOfLevel(level) == "" {
+			t.Errorf("level %d has added no field, so no program can be asked for it", level)
+		}
+	}
+}
