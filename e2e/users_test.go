@@ -353,7 +353,7 @@ func adminOfANamespace(t *testing.T, alice *laptop) {
 	carol.works(t, "", "can previews logs -n shop", "the role viewer in the namespaces sho*")
 	carol.works(t, "", "user remove previews")
 
-	alice.works(t, "", "user remove carol", "carol created the token nightly")
+	alice.works(t, "", "user remove carol", "the token nightly has ended too")
 }
 
 func quotaIsFull(t *testing.T, alice, bob *laptop) {

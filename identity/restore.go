@@ -20,7 +20,7 @@ type Successor struct {
 	Cuts map[crdt.MachineID]crdt.Heads
 }
 
-// restoredReason marks the removals of a restore. It is stored in logs, so it must not change.
+// restoredReason marks the removals and the suspensions of a restore. It is stored in logs, so it must not change.
 const restoredReason = "the cluster was restored from a backup"
 
 // Successors returns the first machine of each restore that this cluster has been through, sorted. A restored cluster
@@ -38,7 +38,7 @@ func (s *Snapshot) Successors() []crdt.MachineID {
 }
 
 // Restore makes a successor the only member and the only voter. sponsor is the key of an old manager. It admits the
-// successor, and loses its authority like the others.
+// successor, and loses its authority like the others. All users and tokens are suspended, since the backup lacks later removals.
 func (l *Log) Restore(sponsor ed25519.PrivateKey, s Successor, now time.Time, rnd io.Reader) error {
 	if m, _ := l.Snapshot().ByKey(publicOf(sponsor)); m.Member {
 		return api.Errorf(api.Unauthorized, "the backup was made on %s, which is a member; restore one that a manager has made", m.Name)
@@ -63,5 +63,33 @@ func (l *Log) Restore(sponsor ed25519.PrivateKey, s Successor, now time.Time, rn
 			return err
 		}
 	}
+	if err := l.suspendUsers(s.Key, clock); err != nil {
+		return err
+	}
 	return l.ResetVoters(s.Key, clock, s.Token)
+}
+
+// suspendUsers takes the keys of all users. The records have restoredReason as their author, which no user can have as a name.
+func (l *Log) suspendUsers(key ed25519.PrivateKey, clock uint64) error {
+	users := l.Snapshot().Users()
+	if users == nil {
+		return nil
+	}
+
+	for _, user := range users.List() {
+		for keys := range slices.Chunk(user.Keys, maxUserKeys) {
+			if _, err := l.ChangeUser(key, clock, UserChange{Name: user.Name, By: restoredReason, DropKeys: keys}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// waitingAfter returns the suspended keys of a user after a change.
+func waitingAfter(waiting []string, c UserChange) []string {
+	if c.By == restoredReason {
+		return append(waiting, c.DropKeys...)
+	}
+	return slices.DeleteFunc(waiting, func(key string) bool { return slices.Contains(c.AddKeys, key) || slices.Contains(c.DropKeys, key) })
 }

@@ -46,6 +46,12 @@ type UserChange struct {
 	AddRoles, DropRoles []Role
 }
 
+// TakeOver returns the change that makes a user the Creator of a token. It grants one of the token's roles again. Older peers accept
+// that, and no other change of a token does it.
+func TakeOver(token User, by string) UserChange {
+	return UserChange{Name: token.Name, By: by, AddRoles: token.Roles[:min(len(token.Roles), 1)]}
+}
+
 // tokenKeyType begins the key of a token. No SSH key has this type.
 const tokenKeyType = "token "
 

@@ -15,9 +15,11 @@ type User struct {
 	Name  string
 	Keys  []string // sorted; see [UserChange]
 	Roles []Role   // sorted by namespace and name
+	// Waiting holds the keys that a restore has suspended, sorted. They count again once a change adds them.
+	Waiting []string
 	// Expires is zero for a user without an end.
 	Expires time.Time
-	// Record created the user. Creator asked for that, at the time Created.
+	// Record created the user, at the time Created. Creator asked for that, or has taken the token over since; see [TakeOver].
 	Record  crdt.ID
 	Creator string
 	Created time.Time
@@ -25,7 +27,8 @@ type User struct {
 
 // IsToken reports whether the user's key is in a token, and is not an SSH key.
 func (u User) IsToken() bool {
-	return slices.ContainsFunc(u.Keys, func(key string) bool { return strings.HasPrefix(key, tokenKeyType) })
+	isTokenKey := func(key string) bool { return strings.HasPrefix(key, tokenKeyType) }
+	return slices.ContainsFunc(u.Keys, isTokenKey) || slices.ContainsFunc(u.Waiting, isTokenKey)
 }
 
 // Users holds the users of a cluster at one time. It is immutable.
@@ -56,6 +59,21 @@ func (u *Users) ByKey(key string) (User, bool) {
 	return u.byName[name], held
 }
 
+// TokensOf returns the tokens that end with a user: its own, then those of these tokens, and so on.
+func (u *Users) TokensOf(name string) (tokens []User) {
+	all := u.List()
+	creators := []string{name}
+	for i := 0; i < len(creators); i++ {
+		for _, user := range all {
+			if user.IsToken() && user.Creator == creators[i] && !slices.Contains(creators, user.Name) {
+				creators = append(creators, user.Name)
+				tokens = append(tokens, user)
+			}
+		}
+	}
+	return tokens
+}
+
 // placedChange is a valid change of a user, with the position of its record.
 type placedChange struct {
 	UserChange
@@ -81,19 +99,43 @@ func (v *view) findUsers() *Users {
 	}
 
 	users := &Users{Records: len(valid), byName: map[string]User{}, byKey: map[string]string{}}
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(changes))) {
-		if user, exists := v.foldUser(changes[name]); exists {
-			users.byName[name] = user
-			for _, key := range user.Keys {
-				users.byKey[key] = name
-			}
+	var orphans []string
+	for name := range changes {
+		user, owned, exists := v.foldUser(changes[name])
+		if !exists {
+			continue
+		}
+		users.byName[name] = user
+		if user.IsToken() && v.hasConcurrentRemoval(changes[user.Creator], owned) {
+			orphans = append(orphans, name)
+		}
+	}
+
+	for _, name := range orphans {
+		for _, token := range users.TokensOf(name) {
+			delete(users.byName, token.Name)
+		}
+		delete(users.byName, name)
+	}
+	for _, user := range slices.Backward(users.List()) {
+		for _, key := range user.Keys {
+			users.byKey[key] = user.Name
 		}
 	}
 	return users
 }
 
-// foldUser returns the user that the changes of one name leave. They must be in order.
-func (v *view) foldUser(changes []placedChange) (User, bool) {
+// hasConcurrentRemoval reports whether one of some changes removes its user, and neither it nor the record at a position has seen the
+// other. The machine that removes a user removes the tokens that it knows; this covers those that a cut-off machine has made meanwhile.
+func (v *view) hasConcurrentRemoval(changes []placedChange, at int) bool {
+	return slices.ContainsFunc(changes, func(c placedChange) bool {
+		return c.Remove && !v.nodes[c.at].past.has(at) && !v.nodes[at].past.has(c.at)
+	})
+}
+
+// foldUser returns the user that the changes of one name leave. They must be in order. owned is the position of the record that names
+// its Creator.
+func (v *view) foldUser(changes []placedChange) (_ User, owned int, exists bool) {
 	// stands reports whether a change has seen every other one that undoes it.
 	stands := func(c placedChange, undoes func(placedChange) bool) bool {
 		return !slices.ContainsFunc(changes, func(other placedChange) bool { return undoes(other) && !v.nodes[c.at].past.has(other.at) })
@@ -103,7 +145,7 @@ func (v *view) foldUser(changes []placedChange) (User, bool) {
 		return c.Create && stands(c, func(other placedChange) bool { return other.Remove })
 	})
 	if first < 0 {
-		return User{}, false
+		return User{}, 0, false
 	}
 
 	created, nd := changes[first], v.nodes[changes[first].at]
@@ -112,10 +154,16 @@ func (v *view) foldUser(changes []placedChange) (User, bool) {
 		user.Expires = time.UnixMilli(int64(created.ExpiresUnixMillis))
 	}
 
+	owned = created.at
 	for _, c := range changes {
 		if c.at != created.at && !v.nodes[c.at].past.has(created.at) {
 			continue // it was meant for an earlier user of this name, or for a rival
 		}
+		if user.IsToken() && len(c.AddRoles) > 0 && !c.Create {
+			user.Creator = c.By
+			owned = c.at
+		}
+		user.Waiting = waitingAfter(user.Waiting, c.UserChange)
 		for _, key := range c.AddKeys {
 			if stands(c, func(other placedChange) bool { return slices.Contains(other.DropKeys, key) }) {
 				user.Keys = append(user.Keys, key)
@@ -129,7 +177,8 @@ func (v *view) foldUser(changes []placedChange) (User, bool) {
 	}
 
 	slices.Sort(user.Keys)
+	slices.Sort(user.Waiting)
 	slices.SortFunc(user.Roles, func(a, b Role) int { return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name)) })
 	user.Keys, user.Roles = slices.Compact(user.Keys), slices.Compact(user.Roles)
-	return user, true
+	return user, owned, true
 }

@@ -34,14 +34,22 @@ func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (
 		return nil, wire.Error(fault)
 	}
 
-	err := s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
-		return users.Change(log, s.cfg.Key, access.CallerOf(ctx), by, req, now)
+	var tokens []string
+	err := s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) (err error) {
+		tokens, err = users.Change(log, s.cfg.Key, access.CallerOf(ctx), by, req, now)
+		return err
 	})
 	if err != nil {
 		return nil, wire.Error(err)
 	}
-	s.trail.After(ctx, users.Record(req))
-	return s.changedUser(ctx, req.GetName())
+	s.trail.After(ctx, users.Record(req, tokens...))
+
+	out, err := s.changedUser(ctx, req.GetName())
+	if err != nil {
+		return nil, err
+	}
+	out.Tokens = tokens
+	return out, nil
 }
 
 // changedUser returns the answer to a change of a user.

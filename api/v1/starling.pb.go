@@ -284,16 +284,19 @@ func (x *View) GetAskManager() string {
 }
 
 type Edit struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          EditKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=starling.v1.EditKind" json:"kind,omitempty"`
-	Key           *Key                   `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Fields        map[string]string      `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // full dotted path -> canonical JSON
-	Unset         []string               `protobuf:"bytes,4,rep,name=unset,proto3" json:"unset,omitempty"`
-	BaseRev       string                 `protobuf:"bytes,5,opt,name=base_rev,json=baseRev,proto3" json:"base_rev,omitempty"` // the change that the author saw, hex; empty: any
-	MustExist     bool                   `protobuf:"varint,6,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
-	MustNotExist  bool                   `protobuf:"varint,7,opt,name=must_not_exist,json=mustNotExist,proto3" json:"must_not_exist,omitempty"`
-	SwitchTo      *SwitchTo              `protobuf:"bytes,8,opt,name=switch_to,json=switchTo,proto3" json:"switch_to,omitempty"` // of EDIT_KIND_SWITCH
-	Implied       bool                   `protobuf:"varint,9,opt,name=implied,proto3" json:"implied,omitempty"`                  // of a deletion: the person has named a project or a file, not the object. A backup's password stays then
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Kind         EditKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=starling.v1.EditKind" json:"kind,omitempty"`
+	Key          *Key                   `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Fields       map[string]string      `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // full dotted path -> canonical JSON
+	Unset        []string               `protobuf:"bytes,4,rep,name=unset,proto3" json:"unset,omitempty"`
+	BaseRev      string                 `protobuf:"bytes,5,opt,name=base_rev,json=baseRev,proto3" json:"base_rev,omitempty"` // the change that the author saw, hex; empty: any
+	MustExist    bool                   `protobuf:"varint,6,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
+	MustNotExist bool                   `protobuf:"varint,7,opt,name=must_not_exist,json=mustNotExist,proto3" json:"must_not_exist,omitempty"`
+	SwitchTo     *SwitchTo              `protobuf:"bytes,8,opt,name=switch_to,json=switchTo,proto3" json:"switch_to,omitempty"` // of EDIT_KIND_SWITCH
+	Implied      bool                   `protobuf:"varint,9,opt,name=implied,proto3" json:"implied,omitempty"`                  // of a deletion: the person has named a project or a file, not the object. A backup's password stays then
+	// Of a secret: what the edit's values are, and so which of the secret's other values go. "spec": a file of specs; those of an earlier
+	// one go. "htpasswd": likewise. "all": all values; any other goes. Empty: none goes. Older peers ignore this.
+	ValuesAre     string `protobuf:"bytes,10,opt,name=values_are,json=valuesAre,proto3" json:"values_are,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -389,6 +392,13 @@ func (x *Edit) GetImplied() bool {
 		return x.Implied
 	}
 	return false
+}
+
+func (x *Edit) GetValuesAre() string {
+	if x != nil {
+		return x.ValuesAre
+	}
+	return ""
 }
 
 // SwitchTo asks for another target of an object's lifecycle.
@@ -10877,8 +10887,10 @@ type ChangeUserRequest struct {
 	DropKeys      []string               `protobuf:"bytes,5,rep,name=drop_keys,json=dropKeys,proto3" json:"drop_keys,omitempty"` // the same, or their fingerprints
 	AddRoles      []*UserRole            `protobuf:"bytes,6,rep,name=add_roles,json=addRoles,proto3" json:"add_roles,omitempty"`
 	DropRoles     []*UserRole            `protobuf:"bytes,7,rep,name=drop_roles,json=dropRoles,proto3" json:"drop_roles,omitempty"`
-	TokenKey      []byte                 `protobuf:"bytes,8,opt,name=token_key,json=tokenKey,proto3" json:"token_key,omitempty"` // with create, instead of SSH keys: the public part of a token's Ed25519 key
-	TtlMs         int64                  `protobuf:"varint,9,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`         // how long a token is valid
+	TokenKey      []byte                 `protobuf:"bytes,8,opt,name=token_key,json=tokenKey,proto3" json:"token_key,omitempty"`         // with create, instead of SSH keys: the public part of a token's Ed25519 key
+	TtlMs         int64                  `protobuf:"varint,9,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`                 // how long a token is valid
+	KeepTokens    bool                   `protobuf:"varint,10,opt,name=keep_tokens,json=keepTokens,proto3" json:"keep_tokens,omitempty"` // with remove: the caller takes over the user's tokens, which would otherwise end
+	Confirm       bool                   `protobuf:"varint,11,opt,name=confirm,proto3" json:"confirm,omitempty"`                         // alone: the user may log in again after a restore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10976,12 +10988,27 @@ func (x *ChangeUserRequest) GetTtlMs() int64 {
 	return 0
 }
 
+func (x *ChangeUserRequest) GetKeepTokens() bool {
+	if x != nil {
+		return x.KeepTokens
+	}
+	return false
+}
+
+func (x *ChangeUserRequest) GetConfirm() bool {
+	if x != nil {
+		return x.Confirm
+	}
+	return false
+}
+
 type ChangeUserResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          *UserInfo              `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`             // absent after a removal
 	Invitation    string                 `protobuf:"bytes,2,opt,name=invitation,proto3" json:"invitation,omitempty"` // identifies the cluster for `peer login`; it is no secret
 	View          *View                  `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
 	Warnings      []string               `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Tokens        []string               `protobuf:"bytes,5,rep,name=tokens,proto3" json:"tokens,omitempty"` // of a removed user: those that have ended, or that the caller has taken over
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11044,6 +11071,13 @@ func (x *ChangeUserResponse) GetWarnings() []string {
 	return nil
 }
 
+func (x *ChangeUserResponse) GetTokens() []string {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
 type UserInfo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -11053,7 +11087,9 @@ type UserInfo struct {
 	ExpiresMs     int64                  `protobuf:"varint,5,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"` // 0: never
 	Creator       string                 `protobuf:"bytes,6,opt,name=creator,proto3" json:"creator,omitempty"`
 	CreatedMs     int64                  `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	Self          bool                   `protobuf:"varint,8,opt,name=self,proto3" json:"self,omitempty"` // the caller
+	Self          bool                   `protobuf:"varint,8,opt,name=self,proto3" json:"self,omitempty"`                                 // the caller
+	WaitingKeys   []string               `protobuf:"bytes,9,rep,name=waiting_keys,json=waitingKeys,proto3" json:"waiting_keys,omitempty"` // fingerprints of the keys that a restore has suspended
+	Waiting       bool                   `protobuf:"varint,10,opt,name=waiting,proto3" json:"waiting,omitempty"`                          // a restore has suspended some keys, or the token
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11140,6 +11176,20 @@ func (x *UserInfo) GetCreatedMs() int64 {
 func (x *UserInfo) GetSelf() bool {
 	if x != nil {
 		return x.Self
+	}
+	return false
+}
+
+func (x *UserInfo) GetWaitingKeys() []string {
+	if x != nil {
+		return x.WaitingKeys
+	}
+	return nil
+}
+
+func (x *UserInfo) GetWaiting() bool {
+	if x != nil {
+		return x.Waiting
 	}
 	return false
 }
@@ -11565,7 +11615,7 @@ const file_starling_proto_rawDesc = "" +
 	"askManager\x1a@\n" +
 	"\x12SilentSinceMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x8b\x03\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xaa\x03\n" +
 	"\x04Edit\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.starling.v1.EditKindR\x04kind\x12\"\n" +
 	"\x03key\x18\x02 \x01(\v2\x10.starling.v1.KeyR\x03key\x125\n" +
@@ -11576,7 +11626,10 @@ const file_starling_proto_rawDesc = "" +
 	"must_exist\x18\x06 \x01(\bR\tmustExist\x12$\n" +
 	"\x0emust_not_exist\x18\a \x01(\bR\fmustNotExist\x122\n" +
 	"\tswitch_to\x18\b \x01(\v2\x15.starling.v1.SwitchToR\bswitchTo\x12\x18\n" +
-	"\aimplied\x18\t \x01(\bR\aimplied\x1a9\n" +
+	"\aimplied\x18\t \x01(\bR\aimplied\x12\x1d\n" +
+	"\n" +
+	"values_are\x18\n" +
+	" \x01(\tR\tvaluesAre\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
@@ -12520,7 +12573,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x12EnableUsersRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12!\n" +
-	"\frecovery_key\x18\x03 \x01(\fR\vrecoveryKey\"\xad\x02\n" +
+	"\frecovery_key\x18\x03 \x01(\fR\vrecoveryKey\"\xe8\x02\n" +
 	"\x11ChangeUserRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06create\x18\x02 \x01(\bR\x06create\x12\x16\n" +
@@ -12531,14 +12584,19 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"drop_roles\x18\a \x03(\v2\x15.starling.v1.UserRoleR\tdropRoles\x12\x1b\n" +
 	"\ttoken_key\x18\b \x01(\fR\btokenKey\x12\x15\n" +
-	"\x06ttl_ms\x18\t \x01(\x03R\x05ttlMs\"\xa2\x01\n" +
+	"\x06ttl_ms\x18\t \x01(\x03R\x05ttlMs\x12\x1f\n" +
+	"\vkeep_tokens\x18\n" +
+	" \x01(\bR\n" +
+	"keepTokens\x12\x18\n" +
+	"\aconfirm\x18\v \x01(\bR\aconfirm\"\xba\x01\n" +
 	"\x12ChangeUserResponse\x12)\n" +
 	"\x04user\x18\x01 \x01(\v2\x15.starling.v1.UserInfoR\x04user\x12\x1e\n" +
 	"\n" +
 	"invitation\x18\x02 \x01(\tR\n" +
 	"invitation\x12%\n" +
 	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xe1\x01\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12\x16\n" +
+	"\x06tokens\x18\x05 \x03(\tR\x06tokens\"\x9e\x02\n" +
 	"\bUserInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\bR\x05token\x12\x12\n" +
@@ -12549,7 +12607,10 @@ const file_starling_proto_rawDesc = "" +
 	"\acreator\x18\x06 \x01(\tR\acreator\x12\x1d\n" +
 	"\n" +
 	"created_ms\x18\a \x01(\x03R\tcreatedMs\x12\x12\n" +
-	"\x04self\x18\b \x01(\bR\x04self\"\x0e\n" +
+	"\x04self\x18\b \x01(\bR\x04self\x12!\n" +
+	"\fwaiting_keys\x18\t \x03(\tR\vwaitingKeys\x12\x18\n" +
+	"\awaiting\x18\n" +
+	" \x01(\bR\awaiting\"\x0e\n" +
 	"\fUsersRequest\"}\n" +
 	"\rUsersResponse\x12+\n" +
 	"\x05users\x18\x01 \x03(\v2\x15.starling.v1.UserInfoR\x05users\x12\x18\n" +

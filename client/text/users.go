@@ -3,6 +3,7 @@ package text
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,15 +14,19 @@ import (
 func (s Style) Users(list []*apiv1.UserInfo, wide bool) string {
 	rows := [][]string{{"USER", "ROLES", "KEYS", "EXPIRES", "ADDED BY"}}
 	for _, u := range list {
-		name, keys, expires := u.GetName(), fmt.Sprint(len(u.GetKeys())), "never"
+		fingerprints := slices.Concat(u.GetKeys(), u.GetWaitingKeys())
+		name, keys, expires := u.GetName(), fmt.Sprint(len(fingerprints)), "never"
 		if u.GetSelf() {
 			name += " *"
+		}
+		if u.GetWaiting() {
+			name += " (waiting)"
 		}
 
 		if u.GetToken() {
 			keys = "token"
 		} else if wide {
-			keys = strings.Join(u.GetKeys(), ",")
+			keys = strings.Join(fingerprints, ",")
 		}
 
 		if left := time.UnixMilli(u.GetExpiresMs()).Sub(s.Now); u.GetExpiresMs() != 0 && left <= 0 {

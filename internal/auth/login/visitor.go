@@ -39,9 +39,15 @@ func visitorOf(h hello, cluster []byte, key ed25519.PublicKey, now time.Time) (v
 // user returns the visitor's user, or the reason why the visitor is refused now.
 func (v visitor) user(users *identity.Users, now time.Time) (identity.User, error) {
 	user, known := users.ByKey(v.key)
+	if !known {
+		if err := refuseWaiting(users, func(key string) bool { return key == v.key }); err != nil {
+			return user, err
+		}
+	}
+
 	switch {
 	case !known && v.isToken:
-		return user, api.Errorf(api.LoginRefused, "the token was removed; an admin can create another with `peer user token`")
+		return user, api.Errorf(api.LoginRefused, "the token was removed, perhaps with its creator; create another with `peer user token`")
 	case !known:
 		return user, api.Errorf(api.LoginRefused, "the SSH key %s belongs to no user any more; an admin can add it with `peer user add`",
 			Fingerprint(v.key))
@@ -53,6 +59,17 @@ func (v visitor) user(users *identity.Users, now time.Time) (identity.User, erro
 			v.expires.UTC().Format(time.RFC3339))
 	}
 	return user, nil
+}
+
+// refuseWaiting returns an error if a restore has suspended a key that matches.
+func refuseWaiting(users *identity.Users, matches func(key string) bool) error {
+	for _, user := range users.List() {
+		if slices.ContainsFunc(user.Waiting, matches) {
+			const format = "the cluster was restored from a backup, so %s waits for an admin; root on a manager runs `peer user confirm %[1]s`"
+			return api.Errorf(api.LoginRefused, format, user.Name)
+		}
+	}
+	return nil
 }
 
 // lost reports whether the visitor no longer is the same user with at least the same roles. An expired token is no user.
@@ -83,6 +100,11 @@ func choose(offer []string, users *identity.Users) (string, error) {
 
 	if i := slices.IndexFunc(offer, func(fingerprint string) bool { return fingerprint != "" && known[fingerprint] }); i >= 0 {
 		return offer[i], nil
+	}
+
+	isOffered := func(key string) bool { return Fingerprint(key) != "" && slices.Contains(offer, Fingerprint(key)) }
+	if err := refuseWaiting(users, isOffered); err != nil {
+		return "", err
 	}
 	return "", api.Errorf(api.LoginRefused, "none of your SSH keys belongs to a user; name another with --key, "+
 		"or send your public key to an admin, who runs `peer user add NAME --key FILE`")

@@ -46,6 +46,8 @@ func Can(
 	switch role, _ := need.Holder(asked.User); {
 	case !asked.User.Expires.IsZero() && time.Now().After(asked.User.Expires):
 		out.Reason = fmt.Sprintf("the token %s has expired", asked.User.Name)
+	case len(asked.User.Keys) == 0 && len(asked.User.Waiting) > 0:
+		out.Reason = fmt.Sprintf("%s waits for `peer user confirm %[1]s` since the cluster was restored", asked.User.Name)
 	case refusal != nil:
 		out.Reason = refusal.Message
 	default:

@@ -18,30 +18,46 @@ import (
 const maxTokenLife = 2 * 366 * 24 * time.Hour
 
 // Change validates a request, and checks that the caller may make it. It signs the change with this machine's key, in the name of the
-// author by, and adds it to the log.
-func Change(log *identity.Log, key ed25519.PrivateKey, caller access.Caller, by string, req *apiv1.ChangeUserRequest, now time.Time) error {
+// author by, and adds it to the log. After a removal, it returns the names of the tokens that have ended or were taken over.
+func Change(
+	log *identity.Log, key ed25519.PrivateKey, caller access.Caller, by string, req *apiv1.ChangeUserRequest, now time.Time,
+) (tokens []string, _ error) {
 	var old identity.User
-	if users := log.Snapshot().Users(); users != nil {
+	users := log.Snapshot().Users()
+	if users != nil {
 		old, _ = users.ByName(req.GetName())
 	}
 
 	change, err := changeOf(req, old, now)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if fault := caller.MayChange(old, change); fault != nil && (old.Name != "" || change.Create) {
-		return fault
+		return nil, fault
 	}
 	if end := caller.User.Expires; !end.IsZero() && change.ExpiresUnixMillis > uint64(end.UnixMilli()) {
-		return api.Errorf(api.Invalid, "a token can't create one that outlasts it; choose a shorter --ttl")
+		return nil, api.Errorf(api.Invalid, "a token can't create one that outlasts it; choose a shorter --ttl")
 	}
 	if changesNothing(old, change) {
-		return nil
+		return nil, nil
 	}
 
 	change.By = strings.TrimPrefix(by, access.PersonAuthor)
+	var ofTokens []identity.UserChange
+	if change.Remove && old.Name != "" {
+		if ofTokens, err = settleTokens(users, caller, change, req.GetKeepTokens()); err != nil {
+			return nil, err
+		}
+	}
+
+	for _, c := range ofTokens { // first, so that the command can be repeated after a failure
+		if _, err := log.ChangeUser(key, identity.ClockAt(now), c); err != nil {
+			return nil, err
+		}
+		tokens = append(tokens, c.Name)
+	}
 	_, err = log.ChangeUser(key, identity.ClockAt(now), change)
-	return err
+	return tokens, err
 }
 
 // changesNothing reports whether a change only adds keys and roles that the user has.
@@ -69,6 +85,13 @@ func changeOf(req *apiv1.ChangeUserRequest, old identity.User, now time.Time) (c
 
 	edits := len(c.AddKeys) + len(req.GetDropKeys()) + len(c.AddRoles) + len(c.DropRoles)
 	switch {
+	case req.GetKeepTokens() && !c.Remove:
+		return c, api.Errorf(api.Invalid, "--keep-tokens is for removing a user; the removal of a key ends no token")
+	case req.GetConfirm() && (edits > 0 || c.Create || c.Remove):
+		return c, api.Errorf(api.Invalid, "a request that confirms a user can't change it too")
+	case req.GetConfirm():
+		c.AddKeys = old.Waiting
+		return c, nil
 	case c.Remove == (edits > 0) || (c.Create && c.Remove):
 		return c, api.Errorf(api.Invalid, "a request either removes a user, or names keys or roles")
 	case len(req.GetTokenKey()) > 0:
@@ -120,13 +143,14 @@ func tokenOf(req *apiv1.ChangeUserRequest, c identity.UserChange, now time.Time)
 
 // withDrops adds the keys to drop. It refuses a key or a role that the user lacks, since the caller would think that it is revoked.
 func withDrops(c identity.UserChange, keys []string, old identity.User) (identity.UserChange, error) {
+	held := slices.Concat(old.Keys, old.Waiting)
 	for _, given := range keys {
 		fingerprint := cmp.Or(login.Fingerprint(given), given)
-		i := slices.IndexFunc(old.Keys, func(key string) bool { return login.Fingerprint(key) == fingerprint })
+		i := slices.IndexFunc(held, func(key string) bool { return login.Fingerprint(key) == fingerprint })
 		if i < 0 {
 			return c, api.Errorf(api.NotFound, "%s has no such key; list the keys with `peer user ls -o wide`", c.Name)
 		}
-		c.DropKeys = append(c.DropKeys, old.Keys[i])
+		c.DropKeys = append(c.DropKeys, held[i])
 	}
 
 	for _, role := range c.DropRoles {

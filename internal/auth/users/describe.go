@@ -30,16 +30,21 @@ func userTo(ctx context.Context, user identity.User) *apiv1.UserInfo {
 	out := &apiv1.UserInfo{
 		Name: user.Name, Token: user.IsToken(), ExpiresMs: wire.Millis(user.Expires), Creator: user.Creator, CreatedMs: wire.Millis(user.Created),
 		Self: access.CallerOf(ctx).User.Name == user.Name,
-	}
-	for _, key := range user.Keys {
-		if fingerprint := login.Fingerprint(key); fingerprint != "" {
-			out.Keys = append(out.Keys, fingerprint)
-		}
+		Keys: fingerprints(user.Keys), WaitingKeys: fingerprints(user.Waiting), Waiting: len(user.Waiting) > 0,
 	}
 	for _, role := range user.Roles {
 		out.Roles = append(out.Roles, &apiv1.UserRole{Role: role.Name, Namespace: role.Namespace})
 	}
 	return out
+}
+
+func fingerprints(keys []string) (list []string) {
+	for _, key := range keys {
+		if fingerprint := login.Fingerprint(key); fingerprint != "" {
+			list = append(list, fingerprint)
+		}
+	}
+	return list
 }
 
 // Changed returns the answer to a change of a user, with its warnings. addresses are where users can reach the cluster.
@@ -57,13 +62,6 @@ func Changed(ctx context.Context, c *peer.Core, name string, addresses []string)
 	}
 	if user, exists := users.ByName(name); exists {
 		out.User, out.Invitation = userTo(ctx, user), login.Invitation(c.Trust().Cluster(), user.Record, addresses).String()
-		return out
-	}
-	for _, user := range users.List() {
-		if user.Creator == name && user.IsToken() {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s created the token %s, which stays valid; `peer user remove %[2]s` ends it",
-				name, user.Name))
-		}
 	}
 	return out
 }

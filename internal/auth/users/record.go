@@ -9,8 +9,8 @@ import (
 	"starling.dev/starling/internal/auth/login"
 )
 
-// Record returns the record of a change of a user.
-func Record(req *apiv1.ChangeUserRequest) audit.Record {
+// Record returns the record of a change of a user. tokens are those that [Change] has returned.
+func Record(req *apiv1.ChangeUserRequest, tokens ...string) audit.Record {
 	action := "user change"
 	switch {
 	case len(req.GetTokenKey()) > 0:
@@ -19,6 +19,8 @@ func Record(req *apiv1.ChangeUserRequest) audit.Record {
 		action = "user add"
 	case req.GetRemove():
 		action = "user remove"
+	case req.GetConfirm():
+		action = "user confirm"
 	}
 
 	var parts []string
@@ -34,6 +36,13 @@ func Record(req *apiv1.ChangeUserRequest) audit.Record {
 	}
 	if len(req.GetDropKeys()) > 0 {
 		parts = append(parts, "removes keys")
+	}
+	verb := "ends token "
+	if req.GetKeepTokens() {
+		verb = "takes over token "
+	}
+	for _, name := range tokens {
+		parts = append(parts, verb+name)
 	}
 	return audit.Of(action, api.Key{Kind: "User", Name: req.GetName()}, strings.Join(parts, ", "))
 }

@@ -20,7 +20,7 @@ import (
 const restoreHelp = "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
 	"If an old machine still answers, the command asks, since its pods would run twice; you then need no backup, and can\n" +
 	"add new machines to it. A backup of 0.4.0 or older lacks the addresses for that check.\n" +
-	"Pods with volumes wait for `peer volume restore` or `peer volume recover`.\n\n" +
+	"Pods with volumes wait for `peer volume restore` or `peer volume recover`, and users and tokens for `peer user confirm`.\n\n" +
 	"A new manager with an old machine's name gets its labels and settings. Volumes are backed up to the same repositories\n" +
 	"with a tag of their own, so `peer volume restore` in the original cluster asks which backup you mean."
 
@@ -49,9 +49,14 @@ func RestoreCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 			if len(args) > 1 {
-				return f.restoreOnHosts(cmd, c, plain, args[1:])
+				err = f.restoreOnHosts(cmd, c, plain, args[1:])
+			} else {
+				err = restoreHere(cmd.Context(), c, plain, here)
 			}
-			return restoreHere(cmd.Context(), c, plain, here)
+			if err == nil {
+				c.Term.Say("If the cluster has users and tokens, they wait until you confirm them; see `peer user ls`.")
+			}
+			return err
 		},
 	}
 	here = c.Computer.Restorer(c, cmd)

@@ -32,7 +32,7 @@ func UserCommand(c *command.Parts) *cobra.Command {
 		Use: "user", Short: "Manage people and tokens, and their roles",
 		Long: userHelp,
 	})
-	cmd.AddCommand(userListCommand(c), userAddCommand(c), userTokenCommand(c), userRemoveCommand(c),
+	cmd.AddCommand(userListCommand(c), userAddCommand(c), userTokenCommand(c), userRemoveCommand(c), userConfirmCommand(c),
 		userRoleCommand(c, "grant", "Give a role to a user"), userRoleCommand(c, "revoke", "Take a role from a user"))
 	return cmd
 }
@@ -55,6 +55,9 @@ func userListCommand(c *command.Parts) *cobra.Command {
 			if !got.GetEnabled() {
 				table = ""
 				c.Term.Say("The cluster has no users. Add the first with `peer user add NAME --key FILE`.")
+			}
+			if slices.ContainsFunc(got.GetUsers(), (*apiv1.UserInfo).GetWaiting) {
+				c.Term.Say("The cluster was restored from a backup. A waiting user can't log in until `peer user confirm NAME`.")
 			}
 			return c.Term.Show(got, strings.TrimPrefix(output, "wide"), table)
 		},
@@ -214,7 +217,7 @@ func changeUser(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserRequ
 	case err != nil:
 		return nil, err
 	case req.GetRemove():
-		c.Term.Say("user/%s removed", req.GetName())
+		sayRemoved(c, req, got.GetTokens())
 	case req.GetCreate():
 		c.Term.Say("user/%s added; roles: %s", req.GetName(), text.Roles(got.GetUser().GetRoles()))
 	default:
@@ -243,9 +246,9 @@ func sayInvitation(c *command.Parts, got *apiv1.ChangeUserResponse) error {
 
 const tokenHelp = "" +
 	"Print a token. With it in $" + command.TokenEnv + ", commands need nothing else to reach the cluster. No machine has it.\n" +
-	"A token can't be changed; `peer user remove NAME` ends it early. If it is limited to one namespace, that is its\n" +
-	"default for names and specs. Lists show all that it may read. To logs and rollback --with-data, the\n" +
-	"namespace's name means the whole project, even if an app has it too.\n\n" +
+	"A token can't be changed; `peer user remove NAME` ends it early, and so does the removal of its creator.\n" +
+	"If it is limited to one namespace, that is its default for names and specs. Lists show all that it may read.\n" +
+	"To logs and rollback --with-data, the namespace's name means the whole project, even if an app has it too.\n\n" +
 	"Running commands end when the token expires. Commands fail if $PEER_SOCKET is set too.\n\n" +
 	rolesHelp
 
@@ -310,33 +313,6 @@ func onlyNamespace(roles []*apiv1.UserRole) string {
 		return ""
 	}
 	return first
-}
-
-func userRemoveCommand(c *command.Parts) *cobra.Command {
-	var keys []string
-	cmd := &cobra.Command{
-		Use: "remove NAME", Aliases: []string{"rm"}, Short: "Remove a user or a token, or only a key",
-		Long:    "Remove a user or a token. Its next call is refused, and its running commands end. Its changes stay.",
-		Example: "  peer user remove bob\n  peer user remove alice --key lost-laptop.pub",
-		Args:    command.ExactArgs(1, "one user"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			req := &apiv1.ChangeUserRequest{Name: args[0], Remove: !cmd.Flags().Changed("key")}
-			for _, key := range keys {
-				found, err := []string{key}, error(nil)
-				if !strings.HasPrefix(key, "SHA256:") {
-					found, err = readKeys(cmd.Context(), c.Term, found)
-				}
-				if err != nil {
-					return err
-				}
-				req.DropKeys = append(req.DropKeys, found...)
-			}
-			_, err := changeUser(cmd.Context(), c, req)
-			return err
-		},
-	}
-	cmd.Flags().StringArrayVar(&keys, "key", nil, "remove only the keys in this `FILE`, or the key with this fingerprint")
-	return cmd
 }
 
 func userRoleCommand(c *command.Parts, verb, short string) *cobra.Command {
