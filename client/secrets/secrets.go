@@ -50,8 +50,9 @@ func (s Secret) change(ctx context.Context, note string, do func(current api.Fie
 	return err
 }
 
-func (s Secret) set(ctx context.Context, note string, values map[string]string) error {
+func (s Secret) set(ctx context.Context, note string, source secret.Source, values map[string]string) error {
 	return s.change(ctx, note, func(_ api.Fields, e *apiv1.Edit) error {
+		e.ValuesAre = string(source)
 		for name, value := range values {
 			if !utf8.ValidString(value) {
 				return fmt.Errorf("the value of %s is not text; encode it, for example with base64", name)
@@ -75,11 +76,11 @@ func (s Secret) Set(ctx context.Context, name string, from io.Reader) error {
 	if value == "" {
 		return errors.New("the value is empty, so nothing was changed")
 	}
-	return s.set(ctx, "set "+name, map[string]string{name: value})
+	return s.set(ctx, "set "+name, "", map[string]string{name: value})
 }
 
 // Import sets the values of a .env file, which it reads as Compose does. It fails if that would drop a part of a value.
-// Of an htpasswd file, it sets the hash of each user.
+// Of an htpasswd file, it sets the hash of each user, and removes the users of an earlier one that it lacks.
 func (s Secret) Import(ctx context.Context, file string) error {
 	text, err := envfile.ReadText(file, file)
 	if err != nil {
@@ -92,7 +93,7 @@ func (s Secret) Import(ctx context.Context, file string) error {
 		return err
 	}
 	if len(users) > 0 {
-		return s.set(ctx, note, users)
+		return s.set(ctx, note, secret.FromHtpasswd, users)
 	}
 
 	r := envfile.Reader{Values: map[string]string{}}
@@ -106,7 +107,7 @@ func (s Secret) Import(ctx context.Context, file string) error {
 	if len(r.Values) == 0 {
 		return fmt.Errorf("%s has no line of the form NAME=VALUE", file)
 	}
-	return s.set(ctx, note, r.Values)
+	return s.set(ctx, note, "", r.Values)
 }
 
 // Generate sets a random value, unless the secret has one of this name.

@@ -3,6 +3,7 @@ package secret
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -47,9 +48,12 @@ var table = api.Table{
 		"exceed 256Ki, or with unpack.",
 	Fields: []api.Field{
 		{Path: Values + ".*", Type: api.TypeString,
-			Doc: "One value. The peer replaces it with a reference. An apply keeps the values that the file doesn't name; `peer secret unset` removes one."},
+			Doc: "One value. The peer replaces it with a reference. An apply removes the values that an earlier one has set and that the " +
+				"file lacks, and keeps all others."},
 		{Path: Generate + ".*", Type: api.TypeInt, Unit: "characters",
 			Doc: "The length of a random value of letters and digits. It is generated once; `peer secret rotate` replaces it."},
+		{Path: SetBy + ".*", Type: api.TypeString, Enum: []string{string(FromSpec), string(FromHtpasswd)}, Since: features.Privacy,
+			Doc: "The kind of file that has set the value. The peer writes this, and removes the value when the next such file lacks it."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The secret's target."},
@@ -61,6 +65,8 @@ var table = api.Table{
 		{Path: Values + ".*", Key: config.FileKey},
 		{Path: Generate, Doc: "The values that are generated if they are missing, by name."},
 		{Path: Generate + ".*", Key: config.FileKey},
+		{Path: SetBy, Doc: "The sources of the values that came from files, by name."},
+		{Path: SetBy + ".*", Key: config.FileKey},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the secret should reach."},
 	},
 	Moved: map[string]string{"spec.files": "write spec.values: a container can mount every value as a file"},

@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -17,6 +18,8 @@ type Request struct {
 	Consent Consent
 	// Implied lists the objects that are deleted with a project or a file, and not by their names.
 	Implied []api.Key
+	// Sources says what the values in the edits of secrets are.
+	Sources map[api.Key]secret.Source
 }
 
 // DeletesData reports whether an edit deletes a volume or a secret.

@@ -7,26 +7,52 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/destruction"
+	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )
 
 // This file applies the rule of package destruction to every change set.
 
 func (s Set) destruction() destruction.Request {
-	return destruction.Request{Edits: s.Edits, Consent: s.Consent, Implied: s.Implied}
+	return destruction.Request{Edits: s.Edits, Consent: s.Consent, Implied: s.Implied, Sources: s.Sources}
 }
 
-// limitDeletions returns a change set with the edits and the notes of [destruction.Request.Limit].
-func (w Writer) limitDeletions(ctx context.Context, set Set) (_ Set, notes []string, err error) {
-	if !slices.ContainsFunc(set.Edits, destruction.DeletesData) {
+// settleRemovals returns a change set with the edits and the notes of [destruction.Request.Limit], [destruction.Request.FollowFiles]
+// and, for a rollback, [Set.keepVisitorsOut].
+func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []string, err error) {
+	isRollback := slices.ContainsFunc(set.Edits, func(e peer.Edit) bool { return e.Undo })
+	if !isRollback && !slices.ContainsFunc(set.Edits, func(e peer.Edit) bool { return destruction.DeletesData(e) || secret.Is(e.Key) }) {
 		return set, nil, nil
 	}
 
 	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
-		set.Edits, notes, fault = set.destruction().Limit(c, access.CallerOf(ctx))
-		return fault
+		var kept, removed, admitted []string
+		if set.Edits, kept, fault = set.destruction().Limit(c, access.CallerOf(ctx)); fault != nil {
+			return fault
+		}
+		if isRollback {
+			set.Edits, admitted = set.keepVisitorsOut(c)
+		}
+		if set.Mode != admit.Exact {
+			set.Edits, removed = set.destruction().FollowFiles(c)
+		}
+		notes = slices.Concat(kept, admitted, removed)
+		return nil
 	})
 	return set, notes, err
+}
+
+// dropUnset removes the values that an apply of a secret unsets, once it has been completed with the secret's other values.
+func dropUnset(prepared []peer.Edit) {
+	for i, e := range prepared {
+		if e.Kind == peer.EditApply && secret.Is(e.Key) {
+			for _, path := range e.Unset {
+				delete(e.Fields, path)
+			}
+			prepared[i].Unset = nil
+		}
+	}
 }
 
 // checkLosses fails unless the person has agreed to the losses of a change set. One that would be refused anyway gets no question.

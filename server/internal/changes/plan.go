@@ -22,7 +22,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 	if fault != nil {
 		return nil, wire.Error(fault)
 	}
-	set, notes, err := w.limitDeletions(ctx, set)
+	set, notes, err := w.settleRemovals(ctx, set)
 	if err != nil {
 		return nil, err
 	}

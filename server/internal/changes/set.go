@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/confine"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )
 
@@ -21,9 +22,10 @@ type Set struct {
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
 
-	// Consent and Implied are those of [destruction.Request].
+	// Consent, Implied and Sources are those of [destruction.Request].
 	Consent destruction.Consent
 	Implied []api.Key
+	Sources map[api.Key]secret.Source
 
 	// Guard is set once the edits are as forks may have them. Exempt lists the forks' Namespaces whose edits take no right.
 	Guard  confine.Guard

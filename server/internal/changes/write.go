@@ -42,10 +42,10 @@ type Writer struct {
 	Warn func(lifecycle.Edited) []string
 }
 
-// Write limits the deletions of a change set, confines it if it is for a fork, and takes it through the stages of write. If one fails,
+// Write settles the removals of a change set, confines it if it is for a fork, and takes it through the stages of write. If one fails,
 // nothing is written, and the snapshots are discarded.
 func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error) {
-	set, kept, err := w.limitDeletions(ctx, set)
+	set, kept, err := w.settleRemovals(ctx, set)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,9 @@ func (w Writer) authorize(ctx context.Context, set Set, edits []peer.Edit) (stri
 
 func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode) (admit.Prepared, error) {
 	unattended := access.CallerOf(ctx).User.IsToken()
-	return admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
+	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
+	dropUnset(prepared.Edits)
+	return prepared, err
 }
 
 // commit hands prepared edits to the core, and returns its answer with the warnings.

@@ -14,7 +14,7 @@ import (
 const importHelp = `Set the values of a .env or htpasswd file.
 
 Values are read as Docker Compose reads them. A file is refused if a $, a quote or a comment would change a value; put
-such a value in single quotes.`
+such a value in single quotes. An htpasswd file also removes the users that an earlier one has set and that it lacks.`
 
 const checkHelp = `Check that every machine has the values, or has erased them.
 

@@ -20,6 +20,7 @@ import (
 	"starling.dev/starling/compose"
 	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/secret"
 )
 
 // readEdits returns the specs in the files, and the edits that apply them.
@@ -58,7 +59,7 @@ func projectEdits(
 	}
 	for _, key := range project.Keys() {
 		if !written[key] {
-			specs = append(specs, specFile{Spec: api.Spec{Key: key, Fields: project.Objects[key]}})
+			specs = append(specs, specFile{Spec: api.Spec{Key: key, Fields: project.Objects[key]}, isConverted: true})
 		}
 	}
 	gone = slices.DeleteFunc(gone, func(key api.Key) bool { return written[key] || project.Objects[key] != nil })
@@ -81,6 +82,19 @@ type specFile struct {
 	file string
 	// inFork means that -n or --project has sent it to a fork.
 	inFork bool
+	// isConverted means that it comes from Compose files.
+	isConverted bool
+}
+
+// source returns what the values of a secret's spec are, or "" for another spec. A project's variables stay if an apply lacks them.
+func (s specFile) source() secret.Source {
+	switch {
+	case !secret.Is(s.Key), s.isConverted && s.Key.Name == secret.Variables:
+		return ""
+	case s.isConverted:
+		return secret.AllValues
+	}
+	return secret.FromSpec
 }
 
 // readSpecs reads the documents in files, in directories, and in the standard input for "-". It fails if an
@@ -242,7 +256,9 @@ func filesOf(name string) ([]string, error) {
 func applyEdits(specs []specFile) []*apiv1.Edit {
 	var edits []*apiv1.Edit
 	for _, s := range specs {
-		edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: client.KeyTo(s.Key), Fields: s.Fields})
+		edits = append(edits, &apiv1.Edit{
+			Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: client.KeyTo(s.Key), Fields: s.Fields, ValuesAre: string(s.source()),
+		})
 	}
 	return edits
 }

@@ -1,0 +1,128 @@
+package destruction
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
+)
+
+// A value that leaves the file of a secret leaves the secret. That takes no consent, since the earlier revisions keep it.
+
+// FollowFiles returns the edits with the removed values of secrets in Unset, also in an apply, and with the sources of the others. The
+// notes name each value that goes, and each that stays although its file lacks it.
+func (r Request) FollowFiles(c *peer.Core) (edits []peer.Edit, notes []string) {
+	for _, e := range r.Edits {
+		if secret.Is(e.Key) && (e.Kind == peer.EditApply || e.Kind == peer.EditPatch) {
+			s := secretEdit{Edit: e, source: r.Sources[e.Key]}
+			s.Fields, s.Unset = e.Fields.Clone(), slices.Clone(e.Unset)
+			if o, exists := c.Cluster(nil).Object(e.Key); exists && !o.Deleted {
+				s.current = o.Fields
+			}
+
+			notes = append(notes, s.removeValues(c, r.Edits)...)
+			s.recordSources(c)
+			e = s.Edit
+		}
+		edits = append(edits, e)
+	}
+	return edits, notes
+}
+
+// secretEdit is an apply or a patch of a secret, with the secret's current spec.
+type secretEdit struct {
+	peer.Edit
+	source  secret.Source
+	current api.Fields
+}
+
+func valuePath(name string) string  { return api.Child(secret.Values, name) }
+func lengthPath(name string) string { return api.Child(secret.Generate, name) }
+func sourcePath(name string) string { return api.Child(secret.SetBy, name) }
+
+// gives reports whether the edit sets a value. A patch with a length only rotates one.
+func (s *secretEdit) gives(name string) bool {
+	return s.Fields.Has(valuePath(name)) || (s.Kind == peer.EditApply && s.Fields.Has(lengthPath(name)))
+}
+
+func (s *secretEdit) removeValues(c *peer.Core, all []peer.Edit) (notes []string) {
+	var removed, unknown []string
+	for _, name := range s.current.Keys(secret.Values) {
+		if s.source == "" || s.gives(name) {
+			continue
+		}
+		if s.source != secret.AllValues && s.current.String(sourcePath(name)) != string(s.source) {
+			unknown = append(unknown, name)
+			continue
+		}
+		if reason := whyNeeded(c, all, s.Key, name); reason != "" {
+			notes = append(notes, fmt.Sprintf("%s keeps %s, since %s", s.Key, name, reason))
+			continue
+		}
+
+		removed = append(removed, name)
+		s.Unset = append(s.Unset, valuePath(name), lengthPath(name))
+	}
+
+	if len(removed) > 0 {
+		notes = append(notes, fmt.Sprintf("%s loses %s; `peer rollback %[1]s` undoes that", s.Key, strings.Join(removed, ", ")))
+	}
+	if len(unknown) > 0 && len(s.current.Keys(secret.SetBy)) == 0 {
+		const format = "%s keeps %s, which no file is known to have set; `peer secret unset %s/%s NAME` removes a value"
+		notes = append(notes, fmt.Sprintf(format, s.Key, strings.Join(unknown, ", "), s.Key.Namespace, s.Key.Name))
+	}
+	return notes
+}
+
+// whyNeeded returns the reason why a value must stay, or "". The specs from before the change set count too, since a failed rollout goes
+// back to them without its secrets.
+func whyNeeded(c *peer.Core, edits []peer.Edit, key api.Key, name string) string {
+	if admit.NeedsPassword(edits, key, name) || (name == volume.BackupPassword && opensBackups(c, key)) {
+		return "backups can't be read without it"
+	}
+
+	specs := slices.Clone(edits)
+	for _, other := range c.Keys() {
+		if other.Namespace != key.Namespace {
+			continue
+		}
+		if o, exists := c.Cluster(nil).Object(other); exists && !o.Deleted {
+			specs = append(specs, peer.Edit{Key: other, Fields: o.Fields})
+		}
+	}
+
+	isNamed := func(use pod.SecretUse) bool { return use.Secret == key && use.Name == name }
+	for _, spec := range specs {
+		if slices.ContainsFunc(pod.SecretUses(spec.Key.Namespace, spec.Fields), isNamed) {
+			return spec.Key.String() + " still names it; a later apply removes it"
+		}
+	}
+	return ""
+}
+
+// recordSources gives each value the source that has set it last. Older peers can't store one.
+func (s *secretEdit) recordSources(c *peer.Core) {
+	records := s.source.IsRecorded() && features.Behind(c.Cluster(nil), features.Privacy) == ""
+	names := slices.Concat(s.Fields.Keys(secret.Values), s.Fields.Keys(secret.Generate), s.current.Keys(secret.SetBy))
+	for _, name := range names {
+		path := sourcePath(name)
+		switch {
+		case s.gives(name) && records:
+			s.Fields[path] = api.Str(string(s.source))
+		case slices.Contains(s.Unset, valuePath(name)), s.gives(name) && s.Kind == peer.EditPatch:
+			delete(s.Fields, path)
+			if s.current.Has(path) {
+				s.Unset = append(s.Unset, path)
+			}
+		case s.Kind == peer.EditApply && !s.gives(name) && s.current.Has(path):
+			s.Fields[path] = s.current[path]
+		}
+	}
+}
