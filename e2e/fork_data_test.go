@@ -34,7 +34,9 @@ func (c *cluster) startProduction(t *testing.T) *production {
 	files := fmt.Sprintf(`{kind: Volume, name: uploads, spec: {%s}}
 ---
 {kind: Deployment, name: files, spec: {containers: {app: {image: %q, mounts: {up: {path: /up, volume: uploads}}}}}}`, backup, helloImage)
-	a := c.ask(t, 1, postgres.spec("size: 300Mi, "+backup)+"---\n"+files, "apply", "-n", "shop", "--wait", "-f", "-")
+	c.must(t, 1, "image", "load", "-f", shopImages(t)) // a fork gets no programs of the machine
+	database := postgres.specWith("size: 300Mi, "+backup, "postgres:17", "")
+	a := c.ask(t, 1, database+"---\n"+files, "apply", "-n", "shop", "--wait", "-f", "-")
 	says(t, a.String(), "exit code 0")
 
 	p := &production{c: c, uploads: c.dirOf(t, "shop", "uploads")}

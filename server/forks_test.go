@@ -24,6 +24,11 @@ func (u user) fork(req *apiv1.ForkRequest) *apiv1.ForkResponse {
 	return out
 }
 
+// previewer returns a user who may fork the shop.
+func (m *machine) previewer() user {
+	return m.user("previews", identity.Role{Name: "operator", Namespace: "shop-pr-*"}, identity.Role{Name: "operator", Namespace: "shop"})
+}
+
 // fieldsOf returns the fields of an object, or nil if it is gone.
 func (m *machine) fieldsOf(name string) api.Fields {
 	m.t.Helper()
@@ -51,7 +56,8 @@ func outgoing(namespace string) []string {
 		workload("Pod "+namespace+"/agent", "security: {privileged: true, add: [NET_ADMIN, CHOWN]}, devices: [/dev/kvm], "+
 			"env: {A: 'postgres://u@db.shop:5432/x', B: db.shop, C: x.shop.svc.cluster, D: me@acme.shop, E: 'db.shop:application'}, "+
 			"mounts: {s: {path: /s, machine: /var/run/docker.sock, readonly: true}, w: {path: /w, machine: /srv}, "+
-			"r: {path: /r, machine: /etc/ssl, readonly: true}, n: {path: /n, share: 'nfs://files/x'}}",
+			"r: {path: /r, machine: /etc/ssl, readonly: true}, z: {path: /z, machine: /etc/localtime}, "+
+			"n: {path: /n, share: 'nfs://files/x'}}",
 			"host: [network]", "access: cluster-admin", "dependsOn: [deployment/shop/db, pod/bank/db]"),
 		workload("Job "+namespace+"/mail", "", "schedule: '0 3 * * *'", "timeZone: UTC", "missed: skip"),
 		object("Site "+namespace+"/shop", "hosts: [shop.example.com], to: 'db:db', routes: {a: {path: /a, to: 'db:db', auth: {none: true}}, "+
@@ -76,7 +82,8 @@ func TestAForkLosesWhatActsOutside(t *testing.T) {
 		"volume/shop-pr-1/db-0-data": {"spec.backup.to": "", "spec.copies": "", "spec.disposable": "true"},
 		"pod/shop-pr-1/agent": {
 			"spec.host": "", "spec.access": "", app + "devices": "", app + "security.add": `["CHOWN"]`, fork.WorkloadMark: `"true"`,
-			app + "mounts.s.path": "", app + "mounts.w.machine": "", app + "mounts.r.machine": `"/etc/ssl"`, app + "mounts.n.share": "",
+			app + "mounts.s.path": "", app + "mounts.w.machine": "", app + "mounts.r.path": "", app + "mounts.n.share": "",
+			app + "mounts.z.machine": `"/etc/localtime"`, app + "mounts.z.readonly": "true",
 			"spec.dependsOn": `["deployment/shop-pr-1/db"]`,
 			app + "env.A":    `"postgres://u@db.shop-pr-1:5432/x"`, app + "env.B": `"db.shop-pr-1"`, app + "env.C": `"x.shop-pr-1.svc.cluster"`,
 			app + "env.D": `"me@acme.shop"`, app + "env.E": `"db.shop:application"`,
@@ -88,6 +95,7 @@ func TestAForkLosesWhatActsOutside(t *testing.T) {
 		},
 		"allow/shop-pr-1/own": {"spec.from.namespace": `"shop-pr-1"`},
 	}
+	ci := m.previewer()
 	for _, when := range []string{"at first", "after a deploy of production's files by a narrow user"} {
 		for name, fields := range want {
 			got := m.fieldsOf(name)
@@ -103,7 +111,7 @@ func TestAForkLosesWhatActsOutside(t *testing.T) {
 
 		files := outgoing("shop-pr-1")
 		m.admin.apply(files[1]) // its read-only directory takes a right
-		m.operator("shop-pr-*").apply(append(files[:1], files[2:]...)...)
+		ci.apply(append(files[:1], files[2:]...)...)
 	}
 
 	_, err := m.admin.Apply(t.Context(), m.request(outgoing("shop-pr-1")[0], object("Config shop/x", "values: {a: b}")))
@@ -126,7 +134,7 @@ func TestForksKnowAllKinds(t *testing.T) {
 		}
 	}
 	slices.Sort(names)
-	if got, want := strings.Join(names, " "), "Alert Allow Config Deployment Job Pod Secret Service Site Volume"; got != want {
+	if got, want := strings.Join(names, " "), "Alert Allow Config Deployment Exemption Job Pod Secret Service Site Volume"; got != want {
 		t.Errorf("the kinds are %s, want %s", got, want)
 	}
 }
@@ -202,7 +210,7 @@ func TestADeployExtendsAFork(t *testing.T) {
 	}
 
 	first := m.fieldsOf("namespace/shop-pr-1").Time(fork.FieldEnds)
-	for ci := m.operator("shop-pr-*"); !m.fieldsOf("namespace/shop-pr-1").Time(fork.FieldEnds).After(first); {
+	for ci := m.previewer(); !m.fieldsOf("namespace/shop-pr-1").Time(fork.FieldEnds).After(first); {
 		if time.Until(first) < time.Hour-time.Minute {
 			t.Fatal("no deploy has moved the end")
 		}

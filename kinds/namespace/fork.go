@@ -39,8 +39,8 @@ var forkGroup = api.Group{Path: fork.Group,
 		"privileged, anySyscall, setuid, added capabilities, rtprio, and references to objects of other namespaces. It also loses " +
 		"schedules, updates, access, published ports, pools, links, backups, copies, failover, a site's dns, tls.acme.dns, " +
 		"tls.default and canonicalHost, and ipv4: clat becomes masquerade. " +
-		"Shares and writable directories of machines become empty volumes. Read-only ones stay, except for the usual places of " +
-		"sockets; a socket elsewhere in one leads past the fence. Alerts and objects of custom kinds are left out. " +
+		"Shares and writable directories of machines become empty volumes. Other mounts of machines go, except for the time zone. " +
+		"Alerts and objects of custom kinds are left out, and so are the values of secrets that only left-out parts use. " +
 		"The names of the source's services are rewritten where they end in .svc or .pod, follow // or @, or are a whole value, " +
 		"but not in a config's files. The machines send no alerts about it, and don't ship its logs. They still pull its " +
 		"images, order its certificates, and run the cluster's custom steps for it."}

@@ -33,11 +33,15 @@ type Privileges struct {
 	weakened admit.Weakened
 }
 
-// MayWeaken returns an error if edits equal root on a machine, or link to another namespace, and the caller lacks that right.
+// MayWeaken returns an error if edits equal root on a machine, link to another namespace or concern a fork, and the caller lacks
+// that right.
 func (p *Privileges) MayWeaken(caller Caller, core *peer.Core, edits []peer.Edit) *api.Error {
 	need := Need{Right: Privileged}
 	if caller.Has(need) {
 		return nil
+	}
+	if fault := caller.mayUseForks(core, edits); fault != nil {
+		return fault
 	}
 	if need.Because = admit.Privilege(core, &p.weakened, edits); need.Because == "" {
 		return caller.mayLink(core.Cluster(nil), edits)

@@ -124,7 +124,7 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 		source, d.guard = readProject(c, req), guardOf(c, req, d.existed)
 		return source.mayCopy(caller, f.Privileges, c)
 	})
-	if err == nil && !d.existed {
+	if err == nil {
 		err = wire.Error(source.reveal(ctx, f.Vault))
 	}
 	if err != nil {

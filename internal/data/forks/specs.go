@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/peer"
 )
@@ -21,12 +22,19 @@ func (d *draft) create(c *peer.Core, source project) {
 	confiner := confine.New(c, d.settings)
 	confiner.NeedsSizes = namespace.Has("spec.quota.disk")
 	for _, key := range source.keys() {
-		e := peer.Edit{Kind: peer.EditApply, Key: d.own(key), Fields: source.specs[key], MustNotExist: true}
-		if e, kept := confiner.Edit(e); kept {
-			d.edits = append(d.edits, e)
+		if !secret.Is(key) {
+			d.add(confiner, peer.Edit{Kind: peer.EditApply, Key: d.own(key), Fields: source.specs[key], MustNotExist: true})
 		}
 	}
+	d.addSecrets(confiner, source)
 	d.edits, d.notes = confiner.WithNeeded(d.edits), confiner.Notes
+}
+
+// add drafts an edit, unless the fork leaves its object out.
+func (d *draft) add(confiner *confine.Fork, e peer.Edit) {
+	if e, kept := confiner.Edit(e); kept {
+		d.edits = append(d.edits, e)
+	}
 }
 
 // own returns the key that an object of the source has in the fork.
@@ -66,6 +74,7 @@ func (d *draft) change(c *peer.Core, source project) {
 			d.edits = append(d.edits, peer.Edit{Kind: peer.EditDelete, Key: key})
 		}
 	}
+	d.addLackingValues(c, confiner, source)
 	d.edits, d.notes = confiner.WithNeeded(d.edits), confiner.Notes
 }
 

@@ -99,7 +99,7 @@ func authRules() []Rule {
 	return []Rule{
 		{Of: "internal/auth/access", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/spec/admit", "internal/spec/wire", "kinds", "kinds/namespace", "kinds/pod",
-			"internal/spec/lookup", "kinds/service", "kinds/volume", "lifecycle", "peer",
+			"internal/spec/fork", "internal/spec/lookup", "kinds/service", "kinds/volume", "lifecycle", "peer",
 		}},
 		{Of: "internal/auth/audit", Own: []string{"api", "crdt"}},
 		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},

@@ -84,11 +84,12 @@ func (f *Fork) mount(s *spec, at string) {
 	switch {
 	case source == "":
 		return
-	case directory != "" && mayHaveSockets(directory, s.fields.Bool(at+".readonly")):
+	case isTimeZone(directory):
+		s.fields[at+".readonly"] = api.Bool(true)
+		return
+	case directory != "" && (s.fields.Bool(at+".readonly") || holdsNoData(directory)):
 		s.remove(at)
 		s.name("the machine's " + directory)
-		return
-	case directory != "" && s.fields.Bool(at+".readonly"):
 		return
 	}
 
@@ -108,20 +109,20 @@ func (f *Fork) mount(s *spec, at string) {
 	s.note("the empty %s replaces %s", key, source)
 }
 
-// mayHaveSockets reports whether a mount of a machine's path would offer a socket or a device. A read-only mount does not stop a
-// connection, so its path must not lie above the usual places either. A writable one there is replaced anyway.
-func mayHaveSockets(directory string, readonly bool) bool {
-	directory = path.Clean(directory)
-	if strings.HasSuffix(directory, ".sock") || strings.HasSuffix(directory, ".socket") {
-		return true
-	}
+// isTimeZone reports whether a path of a machine tells its time zone, and nothing else.
+func isTimeZone(directory string) bool {
+	return within(directory, "/etc/localtime", "/etc/timezone", "/usr/share/zoneinfo")
+}
 
-	within := func(inner, outer string) bool {
-		return strings.HasPrefix(inner+"/", strings.TrimSuffix(outer, "/")+"/")
-	}
-	return slices.ContainsFunc([]string{"/run", "/var/run", "/dev", "/proc"}, func(place string) bool {
-		return within(directory, place) || (readonly && within(place, directory))
-	}) || (readonly && (directory == "/tmp" || within(directory, "/var/lib") || within("/var/lib", directory)))
+// holdsNoData reports whether a path of a machine offers sockets or devices, which no volume can replace.
+func holdsNoData(directory string) bool {
+	extension := path.Ext(path.Clean(directory))
+	return extension == ".sock" || extension == ".socket" || within(directory, "/run", "/var/run", "/dev", "/proc")
+}
+
+// within reports whether a path is one of some places, or below one.
+func within(directory string, places ...string) bool {
+	return slices.ContainsFunc(places, func(place string) bool { return strings.HasPrefix(path.Clean(directory)+"/", place+"/") })
 }
 
 // dependencies moves the references to the source's objects. Those to other namespaces go, since they would wake their pods, and
