@@ -174,11 +174,21 @@ func silentMemberMayHoldASecret(t *testing.T, c *cluster, _ string) {
 		return c.ask(t, 1, "", "secret", "check", "depot/door").out == "secret/depot/door is up to date on all machines\n"
 	}
 	c.apply(t, 1, "alice", "{kind: Secret, name: door, namespace: depot, spec: {generate: {code: 32}}}")
-	until(t, "the member has the secret", isConfirmed)
+	until(t, "the member confirms that it lacks the secret", isConfirmed)
+	refuses(t, c.ask(t, 4, "", "secret", "reveal", "depot/door", "code"), "m4 is a member")
+
+	const guard = `{kind: Pod, name: guard, namespace: depot, spec: {require: {place: shop},
+  containers: {app: {image: "localhost/hello:1", env: {CODE: "${secret/door:code}"}}}}}`
+	isRevealed := func() bool { return c.ask(t, 4, "", "secret", "reveal", "depot/door", "code").code == 0 }
+	c.apply(t, 1, "alice", guard)
+	c.awaitReady(t, 1, "pod/depot/guard")
+	until(t, "the member has the secret", func() bool { return isRevealed() && isConfirmed() })
+	c.must(t, 1, "delete", "pod/depot/guard")
+	until(t, "the member has erased the unused secret", func() bool { return !isRevealed() && isConfirmed() })
 
 	check(t, c.lab.Stop(4))
 	c.apply(t, 1, "alice", "{kind: Namespace, name: depot, spec: {machines: {managersOnly: true}}}")
-	says(t, c.must(t, 1, "secret", "check", "depot/door"), "secret/depot/door may still be on m4", "namespace/depot rules out")
+	says(t, c.must(t, 1, "secret", "check", "depot/door"), "secret/depot/door may still be on m4", "should not have it")
 
 	check(t, c.lab.Start(t.Context(), 4))
 	until(t, "the member has erased the secret", isConfirmed)

@@ -42,7 +42,7 @@ func effectsOfSelectors(c *Core, edited api.Key, together map[api.Key]*lifecycle
 			case had && !has:
 				list = append(list, fmt.Sprintf("%s erases the secrets of %s, and stops serving its sites", m.Key.Name, namespace.Key))
 			case has && !had:
-				list = append(list, fmt.Sprintf("%s gets the secrets of %s", m.Key.Name, namespace.Key))
+				list = append(list, fmt.Sprintf("%s gets the secrets of %s that it uses", m.Key.Name, namespace.Key))
 			}
 		}
 	}

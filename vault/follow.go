@@ -15,7 +15,6 @@ import (
 	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/secret"
-	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -34,8 +33,8 @@ type Follower struct {
 	// Writing must be held from reading a secret until its change is written. Its new values are stored first.
 	Writing sync.Mutex
 
-	// withheld holds the namespaces whose secrets this machine may not have, as Run has last seen them.
-	withheld atomic.Pointer[[]string]
+	// allowed says which secrets this machine keeps, as Run has last seen it.
+	allowed atomic.Pointer[allowance]
 }
 
 const (
@@ -54,7 +53,7 @@ const (
 // Run fetches and erases values until the context ends.
 func (f *Follower) Run(ctx context.Context) error {
 	var version uint64
-	var withheld []string
+	var allowed allowance
 	var again <-chan time.Time
 	due, failed, retries := map[api.Key]bool{}, map[api.Key]bool{}, 0
 	retaining := map[api.Key]bool{}
@@ -64,24 +63,26 @@ func (f *Follower) Run(ctx context.Context) error {
 	for wake.After(ctx, pause) {
 		turned, all := f.Core.TurnedHere(), false
 		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
-			if now := selector.Withheld(c.Cluster(nil), c.Self().Name); !slices.Equal(now, withheld) {
-				withheld, version, retries = now, 0, 0
-				f.withheld.Store(&now)
+			if now := allowanceOf(c.Cluster(nil), c.Self().Name); !now.equals(allowed) {
+				allowed, version, retries = now, 0, 0
+				f.allowed.Store(&now)
 			}
 			version, all = c.Changes(secret.Key("", "").Kind, version, func(key api.Key, _ *lifecycle.Object) { due[key], retries = true, 0 })
 		})
+		var held map[api.Key][]string
 		if all {
-			for key := range f.List() {
+			held = f.List()
+			for key := range held {
 				due[key] = true
 			}
 		}
 		for key := range due {
 			var err error
 			retains := false
-			if slices.Contains(withheld, key.Namespace) {
-				err = f.Erase(key, f.List()[key]...)
-			} else {
+			if allowed.keeps(key) {
 				retains, err = f.Sync(ctx, key)
+			} else if !all || len(held[key]) > 0 {
+				err = f.Erase(key, f.List()[key]...)
 			}
 			if retains {
 				retaining[key] = true
@@ -162,9 +163,10 @@ func (f *Follower) eraseUnwritten(ctx context.Context, key api.Key) error {
 	return f.Erase(key, f.List()[key]...)
 }
 
-// Read returns an item. If it has not arrived yet, Read asks the other machines, unless this one may not have it.
+// Read returns an item. If it has not arrived yet, Read asks the other machines, unless its namespace rules this one out.
+// They decide whether a member uses it, since Run may not have seen a new pod yet.
 func (f *Follower) Read(ctx context.Context, key api.Key, ref string) (Item, error) {
-	if err := f.MayHold(key); err != nil {
+	if err := f.checkNamespace(key); err != nil {
 		return Item{}, err
 	}
 

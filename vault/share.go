@@ -1,8 +1,8 @@
 package vault
 
 import (
+	"cmp"
 	"context"
-	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -11,9 +11,19 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// MayHold returns an error with the code Unauthorized if this machine is a member that a secret's namespace rules out.
+// MayHold returns an error with the code Unauthorized if this machine is a member that doesn't keep a secret.
 func (f *Follower) MayHold(key api.Key) error {
-	if withheld := f.withheld.Load(); withheld != nil && slices.Contains(*withheld, key.Namespace) {
+	if err := f.checkNamespace(key); err != nil {
+		return err
+	}
+	if allowed := f.allowed.Load(); allowed != nil && !allowed.keeps(key) {
+		return api.Errorf(api.Unauthorized, "this machine is a member, and lacks the values of %s, since nothing on it uses them", key)
+	}
+	return nil
+}
+
+func (f *Follower) checkNamespace(key api.Key) error {
+	if allowed := f.allowed.Load(); allowed != nil && allowed.rulesOut(key) {
 		return api.Errorf(api.Unauthorized, "this machine is a member that namespace/%s rules out, so it lacks the values of %s",
 			key.Namespace, key)
 	}
@@ -23,18 +33,27 @@ func (f *Follower) MayHold(key api.Key) error {
 // MayShare returns an error unless this machine may send the values of a secret to a machine with the rank member.
 func (f *Follower) MayShare(ctx context.Context, key api.Key, member crdt.MachineID) error {
 	var refusal error
-	decide := func(c *peer.Core) { refusal = share(c.Cluster(nil), c.SyncedWithManager(), key, nameOf(c, member)) }
-	if err := f.Core.Query(ctx, decide); err != nil {
-		return err
-	}
-	return refusal
+	err := f.Core.Query(ctx, func(c *peer.Core) {
+		name := nameOf(c, member)
+		if refusal = share(c.Cluster(nil), c.SyncedWithManager(), key, name); refusal != nil {
+			return
+		}
+		if a := (allowance{used: usedOn(c.Cluster(nil), name)}); !a.keeps(key) && !opensBackupsFor(c, key, name) {
+			refusal = api.Errorf(api.Unauthorized, "the member %s may not have the values of %s: nothing on it uses them", name, key)
+		}
+	})
+	return cmp.Or(err, refusal)
 }
 
 // Holders returns the machines that should have the values of a secret.
-func Holders(c *peer.Core, key api.Key) []peer.MemberInfo {
+func Holders(c *peer.Core, key api.Key) (holders []peer.MemberInfo) {
 	cluster := c.Cluster(nil)
-	s := selector.Of(cluster, key.Namespace)
-	return slices.DeleteFunc(c.Members(), func(m peer.MemberInfo) bool { return !s.SharesSecrets(cluster, m.Name) })
+	for _, m := range c.Members() {
+		if cluster.Belongs(m.Name) && allowanceOf(cluster, m.Name).keeps(key) {
+			holders = append(holders, m)
+		}
+	}
+	return holders
 }
 
 // nameOf returns the name of a machine of the cluster, or "".

@@ -169,8 +169,8 @@ func (s Secret) Check(ctx context.Context) error {
 	}
 	if members := got.GetMayHold(); len(members) > 0 {
 		where = "all machines that may have it"
-		warning = fmt.Sprintf("\nwarning: %s may still be on %s, which namespace/%s rules out; a member erases the values when it is "+
-			"reachable again. If it ever had them and must not know them, change them", key, strings.Join(members, ", "), key.Namespace)
+		warning = fmt.Sprintf("\nwarning: %s may still be on %s, which should not have it; a member erases the values when it is "+
+			"reachable again. If it ever had them and must not know them, change them", key, strings.Join(members, ", "))
 	}
 
 	if behind := strings.Join(got.GetBehind(), ", "); behind != "" {

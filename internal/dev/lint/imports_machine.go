@@ -79,7 +79,9 @@ func diskRules() []Rule {
 		{Of: "volumes/record", Own: []string{"api", "host", "lifecycle"}},
 		{Of: "volumes/restic", Libraries: system},
 		{Of: "volumes/volumetest", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
-		{Of: "vault", Own: []string{"api", "crdt", "kinds/secret", "kinds/selector", "lifecycle", "peer"}},
+		{Of: "vault", Own: []string{
+			"api", "crdt", "kinds/features", "kinds/pod", "kinds/secret", "kinds/selector", "kinds/site", "kinds/volume", "lifecycle", "peer",
+		}},
 		{Of: "store", Libraries: slices.Concat(system, []string{"github.com/dgraph-io/badger/v4"}), Own: []string{"api", "crdt"}},
 		{Of: "store/storetest", Own: []string{"crdt", "store"}},
 	}

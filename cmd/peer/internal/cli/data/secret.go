@@ -18,7 +18,7 @@ such a value in single quotes. An htpasswd file also removes the users that an e
 
 const checkHelp = `Check that every machine has the values, or has erased them.
 
-It only warns of members that a namespace no longer allows, and that have not confirmed the erasure.`
+It only warns of members that should not have the secret, and that have not confirmed that they lack it.`
 
 // SecretCommand returns `peer secret`.
 func SecretCommand(c *command.Parts) *cobra.Command {

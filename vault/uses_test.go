@@ -1,0 +1,52 @@
+package vault
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
+)
+
+func TestAMemberUsesTheSecretsOfItsOwnPodsAndVolumesAndOfSites(t *testing.T) {
+	c := kindtest.NewCluster()
+	add := func(kind, name, machine string, f api.Fields) {
+		placed := map[string]lifecycle.Result{"schedule": {Outputs: lifecycle.Outputs{"status.machine": api.Str(machine)}}}
+		c.All = append(c.All, &lifecycle.Object{Key: api.Key{Kind: kind, Namespace: "shop", Name: name}, Fields: f, Results: placed})
+	}
+	for _, machine := range []string{"a", "b"} {
+		add("Pod", machine, machine, api.Fields{
+			"spec.containers.app.env.A":           api.Str("${secret/env-" + machine + ":x} ${config/settings:x}"),
+			"spec.containers.app.mounts.m.secret": api.Str("files-" + machine),
+		})
+		add("Volume", machine, machine, api.Fields{"spec.backup.secret": api.Str("backups-" + machine)})
+	}
+	add("Site", "www", "", api.Fields{
+		"spec.tls.acme.email": `"a@shop.test"`, "spec.tls.acme.dns.secret": `"dns-token"`,
+		"spec.routes.admin.auth.basic": `"staff"`, "spec.https.trust": `"roots"`,
+	})
+
+	report := func(level int) {
+		for _, machine := range c.Objects("Machine") {
+			maps.Copy(machine.Results["inventory"].Outputs, api.Fields{"status.version": `"1"`, features.Field: api.Int(level)})
+		}
+	}
+	report(features.Privacy)
+	var names []string
+	for key := range usedOn(c, "b") {
+		names = append(names, key.Name)
+	}
+	slices.Sort(names)
+	if want := "[backups-b env-b files-b log-shipping registries roots staff www-acme]"; fmt.Sprint(names) != want {
+		t.Errorf("it uses %v, want %s", names, want)
+	}
+
+	report(features.Privacy - 1)
+	if used := usedOn(c, "b"); used != nil {
+		t.Errorf("beside an older manager, it keeps only %v", used)
+	}
+}
