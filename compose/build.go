@@ -52,7 +52,7 @@ func (s *service) build(image string) {
 		for i, value := range values {
 			values[i] = s.vars.reveal(value) // no spec gets it
 		}
-		for _, value := range s.plain("build", values...) {
+		for _, value := range s.checkPlain("build", values...) {
 			if value != "" {
 				b.Flags = append(b.Flags, "--"+name+"="+value)
 			}

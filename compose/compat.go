@@ -44,6 +44,9 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 			return fmt.Errorf("%s: the peer of %s is too old for this; run `peer upgrade`, or %s",
 				strings.Join(unique(p.restrictions), ", "), m.GetKey().GetName(), withoutIsolation)
 		}
+		if err := p.refuseMisread(m); err != nil {
+			return err
+		}
 		if dropped := p.dropUnknown(m.GetStatus()); len(dropped) > 0 {
 			p.Omitted = append(p.Omitted, fmt.Sprintf("%s: the peer of %s is too old; upgrade it, and apply again",
 				strings.Join(dropped, ", "), m.GetKey().GetName()))
@@ -51,6 +54,19 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	}
 
 	slices.Sort(p.Omitted)
+	return nil
+}
+
+// refuseMisread fails if the peer of a machine would give a program a reference in place of its value.
+func (p *Project) refuseMisread(machine *apiv1.Object) error {
+	for _, key := range p.Keys() {
+		for _, path := range p.Objects[key].Paths() {
+			if features.Lacks(machine.GetStatus(), features.SinceValue(path, p.Objects[key][path])) {
+				return fmt.Errorf("%s has a variable in %s, and the peer of %s is too old to keep that out of the history; run `peer upgrade`",
+					key, path, machine.GetKey().GetName())
+			}
+		}
+	}
 	return nil
 }
 

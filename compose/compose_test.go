@@ -84,7 +84,7 @@ func TestRefusals(t *testing.T) {
 		`a: {image: a, volumes: ["./x/y:/a", "./x-y:/b"]}`:               `would both become volume/p/x-y`,
 		`a: {image: a, volumes: ['C:\data:/data']}`:                      `a path of Windows`,
 		`a: {build: "--volume=/://host"}`:                                `neither a directory nor a URL`,
-		`a: {image: a, command: ["${PASSWORD}"]}`:                        `services.a.command: PASSWORD is not set`,
+		`a: {image: a, labels: {x: "${PASSWORD}"}}`:                      `services.a.labels.x: PASSWORD is not set`,
 		`a: {image: "${IMAGE:?choose one}"}`:                             `choose one`,
 		`a: {image: "a:${TAG}"}`:                                         `TAG is not set`,
 		`a: {image: a, prots: []}`:                                       `services.a.prots is not a setting`,

@@ -1,39 +1,56 @@
 package compose
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/internal/base/secretname"
 )
 
-// credentialWords are the words by which a name suggests a credential, as a regular expression.
-const credentialWords = `(?:pass(?:word|wd|phrase|code)?|pwd?|secret|token|key|salt|pepper|dsn|p?sk|pat|pin|jwt|auth|cred(?:ential)?|` +
-	`webhook|licen[cs]e|mnemonic)s?\d*`
+// A credential is stored like any other value. But it stays through a rollback, and through an apply that lacks it.
 
-var (
-	endsInCredentialWord = lazy.Regexp(`(?i)(?:^|_)` + credentialWords + `$`)
-	hasCredentialWord    = lazy.Regexp(`(?i)(?:^|_)` + credentialWords + `_`)
-	switchWord           = lazy.Regexp(`(?i)^(?:0|1|yes|no|on|off|true|false|none)$`)
-	// credentialForm matches the user of a URL, a parameter with a secret, a private key, and 128 or 256 bits in hexadecimal.
-	// The 160 bits of a commit don't count.
-	credentialForm = lazy.Regexp(`(?i)://[^/@\s]+@|(?:password|pwd|secret|token|key|sig)=[^\s&;]|PRIVATE KEY-----|^(?:[0-9a-f]{32})+$`)
-	longWord       = lazy.Regexp(`[A-Za-z0-9+]{16,}`)
-)
+// minRecognized is the length from which a credential is recognized in other texts. A shorter one, such as postgres, may mean
+// something else there.
+const minRecognized = 12
+
+// generatedName decides which values are generated. So it must not follow the changes of package secretname.
+var generatedName = lazy.Regexp(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
+
+// confidential reports whether a name alone says that its value is a credential.
+func confidential(name string) bool {
+	return generatedName().MatchString(name) || secretname.IsObvious(name, "a word")
+}
+
+// isNamedCredential reports whether the name or the form of a value says that it is a credential.
+func isNamedCredential(name, text string) bool {
+	return generatedName().MatchString(name) || secretname.IsCredential(name, text)
+}
+
+// isPassword reports whether a text of a Compose file is a password, which a spec must not show.
+func isPassword(name, text string) bool {
+	return !anyReference().MatchString(text) && secretname.IsObvious(name, text)
+}
 
 // isCredential reports whether a variable is a credential: by its name, by its form, or by the values that are built from it.
 func (v *variables) isCredential(project *types.Project, name, text string) bool {
-	if text == "" {
-		return false
+	is, isKnown := v.credentials[assignment{name, text}]
+	if !isKnown {
+		is = text != "" && (isNamedCredential(name, text) || reference.MatchString(text) || v.isUsedAsCredential(project, name, text))
+		v.credentials[assignment{name, text}] = is
 	}
-	if confidential(name) || looksLikeCredential(name, text) || reference.MatchString(text) || isMountedAsSecret(project, name) {
-		return true
-	}
+	return is
+}
 
+func (v *variables) isUsedAsCredential(project *types.Project, name, text string) bool {
+	for _, s := range project.Secrets {
+		if s.Environment == name {
+			return true
+		}
+	}
 	for whole, l := range v.lines {
 		if slices.Contains(l.Uses, name) && isSecretPart(text, whole, l.value) {
 			return true
@@ -51,38 +68,56 @@ func (v *variables) isCredential(project *types.Project, name, text string) bool
 	return false
 }
 
-// looksLikeCredential reports whether a variable's name or value suggests a credential. It is wider than confidential, since it only
-// decides which values stay: a miss puts a default into production, and a false alarm keeps a value, with a note.
-func looksLikeCredential(name, text string) bool {
-	if endsInCredentialWord().MatchString(name) && !switchWord().MatchString(text) {
-		return true
-	}
-	if hasCredentialWord().MatchString(name) && len(text) >= minReplaced && !strings.HasPrefix(text, "/") { // not SALT_ROUNDS or KEY_FILE
-		return true
-	}
-	return credentialForm().MatchString(text) || slices.ContainsFunc(longWord().FindAllString(text, -1), looksRandom)
-}
-
-// looksRandom reports whether a word mixes digits with letters of both cases.
-func looksRandom(word string) bool {
-	return strings.ContainsAny(word, "0123456789") && word != strings.ToLower(word) && word != strings.ToUpper(word)
-}
-
-func isMountedAsSecret(project *types.Project, name string) bool {
-	for _, s := range project.Secrets {
-		if s.Environment == name {
-			return true
-		}
-	}
-	return false
-}
-
 // isSecretPart reports whether a part of a named value is the password of a URL. If the name is that of a secret, any place counts.
 func isSecretPart(part, name, whole string) bool {
 	return strings.Contains(whole, ":"+part+"@") || (confidential(name) && strings.Contains(whole, part))
 }
 
-// hasPassword reports whether a text contains a password, whatever the name of its variable.
-func hasPassword(text string) bool {
-	return len(pod.PlainPasswords(api.Fields{app + "env.TEXT": api.Str(text)})) > 0
+// addVariant records a value that a variable has at some place. Included projects may give one name several.
+func (v *variables) addVariant(name, value string) {
+	if value != "" && value != referenceTo(name) && !slices.Contains(v.variants[name], value) {
+		v.variants[name] = append(v.variants[name], value)
+	}
+}
+
+// storedName returns the name under which the secret has a value of a variable, if that is a credential.
+func (v *variables) storedName(name, value string) string {
+	place := slices.Index(v.variants[name], value) + 1
+	if place > 0 && v.given[name] == referenceTo(name) { // the generated value comes first
+		place++
+	}
+	if place <= 1 {
+		return name
+	}
+	return fmt.Sprint(name, ".", place)
+}
+
+// collect finds the credentials that the files are given, also those that services get without a variable.
+func (v *variables) collect(project *types.Project) {
+	for name, values := range v.variants {
+		for _, text := range values {
+			if v.isCredential(project, name, text) {
+				v.secrets[v.storedName(name, text)] = text
+			}
+		}
+	}
+	for service, s := range project.Services {
+		for name, given := range s.Environment {
+			if at := (entry{service, name}); confidential(name) && len(v.origins[at].Uses) == 0 {
+				v.secrets[at.whole()] = value(given)
+			}
+		}
+	}
+}
+
+// storeVariants stores all values of the credentials, also of those that no selected service uses. An apply without the .env file
+// then generates no others.
+func (p *conversion) storeVariants() {
+	for name, values := range p.vars.variants {
+		for _, text := range values {
+			if p.vars.isCredential(p.source, name, text) {
+				p.sealVariable(name, text)
+			}
+		}
+	}
 }

@@ -3,7 +3,6 @@ package compose
 import (
 	"context"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,8 +14,7 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// followDeployed reads the services' workloads, and puts the stored credentials into their environments. The conversion then gets the
-// values that it would get with all variables set. A value that is written as it is deployed needs none.
+// followDeployed reads the services' workloads, and leaves them the values that can't be built again.
 func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 	p.deployed = map[string]api.Fields{}
 	if !p.vars.stored.isDeployed && len(p.vars.stored.names) == 0 {
@@ -37,8 +35,6 @@ func (p *conversion) followDeployed(ctx context.Context, c Cluster) error {
 			}
 			if stays {
 				s.Environment[name] = &old
-			} else if given != nil && *given != old && isSelected {
-				s.Environment[name] = new(p.revealEntry(at, *given, old))
 			}
 		}
 	}
@@ -66,25 +62,16 @@ func (p *conversion) deployedValue(s types.ServiceConfig, name string) string {
 	return p.deployed[s.Name].String(api.Child(p.environmentPath(s), name))
 }
 
-// environmentPath returns the path of a service's variables in its workload.
-func (p *conversion) environmentPath(s types.ServiceConfig) string {
+// containerPath returns the path of a service's container in its workload, and environmentPath that of its variables.
+func (p *conversion) containerPath(s types.ServiceConfig) string {
 	if p.hostOf(s).Name != s.Name {
-		return api.Child("spec.containers", guestContainer(s.Name)) + ".env"
+		return api.Child("spec.containers", guestContainer(s.Name))
 	}
-	return app + "env"
+	return strings.TrimSuffix(app, ".")
 }
 
-// revealEntry returns a value of an environment with its stored credentials. A new one that is just a reference stays so.
-func (p *conversion) revealEntry(at entry, text, deployed string) string {
-	if deployed == "" && reference.FindString(text) == text {
-		return text
-	}
-
-	o := p.vars.origins[at]
-	revealed := p.vars.reveal(text)
-	o.isKept = revealed != text
-	p.vars.origins[at] = o
-	return revealed
+func (p *conversion) environmentPath(s types.ServiceConfig) string {
+	return p.containerPath(s) + ".env"
 }
 
 // staysWhole reports whether a value has to stay as it is deployed: the secret has it only as a whole, and a part is not set.
@@ -92,7 +79,9 @@ func (p *conversion) revealEntry(at entry, text, deployed string) string {
 func (p *conversion) staysWhole(at entry, text, deployed string, isSelected bool) (bool, error) {
 	v, o := &p.vars, p.vars.origins[at]
 	unknown := v.unknown(o.Uses)
-	isWhole := slices.ContainsFunc(referredTo(deployed), func(name string) bool { return strings.Contains(name, ".") })
+	isWhole := slices.ContainsFunc(referredTo(deployed), func(name string) bool {
+		return secret.NamesCredential(name) && strings.Contains(name, ".")
+	})
 	for _, name := range o.Uses {
 		v.inWholes[name] = v.inWholes[name] || isWhole
 	}
@@ -156,88 +145,29 @@ func fits(pattern, text string) bool {
 	return matches
 }
 
-// asDeployed gives words the stored credentials that they refer to, if the service's workload shows them in clear text already.
-func (s *service) asDeployed(words []string) []string {
-	words = slices.Clone(words)
-	for i, word := range words {
-		if !reference.MatchString(word) {
-			continue
-		}
-
-		revealed := s.vars.reveal(word)
-		quoted := api.Str(revealed)
-		shows := func(field string) bool { return strings.Contains(field, quoted) }
-		if slices.ContainsFunc(slices.Collect(maps.Values(s.deployed[s.in.Name])), shows) {
-			words[i] = revealed
-		}
-	}
-	return words
-}
-
-// settleReferences chooses among the ways to write a value of an environment. A change would restart the service, so that is the
-// deployed one if it gives the same value. Else it is one that refers to its credentials.
+// settleReferences leaves a container the deployed texts that give the same values. Another way to write one would restart it.
 func (p *conversion) settleReferences() {
 	for service, s := range p.source.Services {
 		fields := p.Objects[p.workload(s)]
-		for name, written := range fields.Map(p.environmentPath(s)) {
-			at, path := entry{service, name}, api.Child(p.environmentPath(s), name)
-			o, old, text := p.vars.origins[at], p.deployedValue(s, name), value(s.Environment[name])
-			if old == written {
-				continue
-			}
-
-			sealed, canSeal := p.withReferences(o.template)
-			switch {
-			case (reference.MatchString(old) || o.isKept) && p.afterApply(old) == text:
-				fields[path] = api.Str(old)
-			case canSeal:
-				fields[path] = api.Str(sealed)
-			case o.isKept && !reference.MatchString(text):
-				p.store(at.whole(), text)
-				fields[path] = api.Str(referenceTo(at.whole()))
-			}
-
-			if !strings.Contains(fields.String(path), referenceTo(at.whole())) { // the conversion may have stored it as a whole
-				delete(p.Objects[secret.Key(p.Namespace, variablesSecret)], api.Child(secret.Values, at.whole()))
+		for name, written := range fields.Sub(p.containerPath(s)) {
+			path := p.containerPath(s) + "." + name
+			old := p.deployed[service][path]
+			if old != "" && old != written && reference.MatchString(old+written) && p.afterApply(old) == p.afterApply(written) {
+				fields[path] = old
 			}
 		}
 	}
 }
 
-// afterApply replaces the references in a text with the values that they have once the project is applied.
-func (p *conversion) afterApply(text string) string {
-	written := p.Objects[secret.Key(p.Namespace, variablesSecret)].Map(secret.Values)
-	return reference.ReplaceAllStringFunc(text, func(ref string) string {
-		if value, changes := written[referredTo(ref)[0]]; changes {
-			return value
+// afterApply replaces the references in a field with the values that they have once the project is applied.
+func (p *conversion) afterApply(field string) string {
+	return reference.ReplaceAllStringFunc(field, func(ref string) string {
+		quoted, changes := p.newValues()[api.Child(secret.Values, referredTo(ref)[0])]
+		if !changes {
+			quoted = api.Str(p.vars.reveal(ref))
 		}
-		return p.vars.reveal(ref)
+		return quoted[1 : len(quoted)-1]
 	})
-}
-
-// withReferences returns a template with references to its credentials. It fails if there are none, or if the result would
-// escape a reference, or show a password or a variable that no spec shows yet.
-func (p *conversion) withReferences(template string) (text string, ok bool) {
-	written := p.Objects[secret.Key(p.Namespace, variablesSecret)].Map(secret.Values)
-	works := true
-	text, err := substitute(template, func(name string) (string, bool) {
-		value, set := p.vars.used[name]
-		_, isPlain := p.memory.plain[name]
-		isGenerated := p.vars.given[name] == referenceTo(name)
-		switch {
-		case p.vars.varies[name] || (set && p.vars.absent[name]):
-			works = false
-		case isGenerated || (set && !isPlain && (value == referenceTo(name) || written[name] == p.vars.reveal(value))):
-			return referenceTo(name), true
-		case set && !isPlain:
-			works = false
-		}
-		return value, set
-	})
-
-	text = p.vars.fallback.conceal(p.vars.conceal(text))
-	works = works && err == nil && !escapedReference.MatchString(text)
-	return text, works && reference.MatchString(text) && !hasPassword(reference.ReplaceAllString(text, ""))
 }
 
 // referredTo returns the names of the stored values that a text refers to.

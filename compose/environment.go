@@ -1,110 +1,78 @@
 package compose
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 )
 
-// escapedIn returns the generated variables whose references in a text follow a $, and so would not be replaced.
-func (v *variables) escapedIn(text string) (names []string) {
-	for _, m := range escapedReference.FindAllStringSubmatch(text, -1) {
-		if v.given[m[1]] == referenceTo(m[1]) {
-			names = append(names, m[1])
+// environment converts the container's variables.
+func (s *service) environment() {
+	s.in.EnvFiles = nil // the loader has read them
+	env := take(&s.in.Environment)
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		if env[name] != nil { // as in Compose, the container doesn't get one without a value
+			s.out[api.Child(app+"env", name)] = api.Str(s.sealEntry(entry{s.in.Name, name}, *env[name]))
 		}
 	}
-	return names
 }
 
-// environment converts the container's variables. Passwords go into the project's secret.
-func (s *service) environment() {
-	hasFiles := len(take(&s.in.EnvFiles)) > 0 // the loader has read them
-	for name, value := range take(&s.in.Environment) {
-		if value == nil { // as in Compose, the container doesn't get it
-			continue
+// sealEntry seals a value of the environment. A credential that is deployed as a whole stays so, or a rollback would bring back its
+// earlier password.
+func (s *service) sealEntry(at entry, text string) string {
+	o, whole := s.vars.origins[at], referenceTo(at.whole())
+	if s.deployedValue(s.in, at.name) == whole && text != whole {
+		revealed := s.vars.reveal(text)
+		if !anyReference().MatchString(revealed) && (isNamedCredential(at.name, revealed) || s.hasCredential(revealed, o.Uses)) {
+			s.store(at.whole(), revealed)
+			return whole
 		}
-		if missing := s.vars.escapedIn(*value); len(missing) > 0 {
-			s.note("%s.environment.%s is wrong, since a generated value can't follow a $; set %s in .env", s.path, name, missing[0])
-		}
-
-		text := s.vars.conceal(*value)
-		for _, m := range reference.FindAllStringSubmatch(text, -1) {
-			s.store(m[1], s.vars.secrets[m[1]])
-		}
-		s.out[api.Child(app+"env", name)] = api.Str(text)
 	}
-	for _, name := range pod.PlainPasswords(s.out) {
-		at, stored := api.Child(app+"env", name), s.in.Name+"."+name
-		s.store(stored, s.out.String(at))
-		s.out[at] = api.Str(referenceTo(stored))
-	}
+	return s.seal(at, text, o)
+}
 
-	for _, name := range s.out.Keys(app + "env") {
-		at := api.Child(app+"env", name)
-		text := s.vars.fallback.conceal(s.out.String(at))
-		if text == s.out.String(at) {
+// noteChangedEnvironments names the variables that differ from those of the deployed containers, if a service has an env_file. The
+// Compose files don't show those.
+func (p *conversion) noteChangedEnvironments() {
+	for name, s := range p.source.Services {
+		if len(s.EnvFiles) == 0 || p.deployed[name] == nil {
 			continue
 		}
 
-		for _, m := range reference.FindAllStringSubmatch(text, -1) {
-			if value, ok := s.vars.fallback.secrets[m[1]]; ok {
-				s.store(m[1], value)
+		before, after := p.deployed[name].Map(p.environmentPath(s)), p.Objects[p.workload(s)].Map(p.environmentPath(s))
+		var changed []string
+		for _, variable := range unique(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
+			old, had := before[variable]
+			if text, has := after[variable]; had != has || old != text {
+				changed = append(changed, variable)
 			}
 		}
-		s.out[at] = api.Str(text)
-	}
-	if hasFiles {
-		s.noteChangedEnvironment()
-	}
-}
-
-// noteChangedEnvironment names the variables that differ from those of the deployed container. The Compose files don't show the ones of
-// an env_file.
-func (s *service) noteChangedEnvironment() {
-	deployed, at := s.deployed[s.in.Name], s.environmentPath(s.in)
-	if deployed == nil {
-		return
-	}
-
-	var changed []string
-	for _, name := range unique(slices.Concat(deployed.Keys(at), s.out.Keys(app+"env"))) {
-		before, after := deployed[api.Child(at, name)], s.out[api.Child(app+"env", name)]
-		isSealed := before != "" && after != "" && reference.MatchString(before+after) // the peer compares those
-		if before != after && !isSealed {
-			changed = append(changed, name)
+		if len(changed) > 0 {
+			p.note("the environment of %s changes in %s", name, strings.Join(changed, ", "))
 		}
 	}
-	if len(changed) > 0 {
-		s.note("the environment of %s changes in %s", s.in.Name, strings.Join(changed, ", "))
-	}
 }
 
-// plain returns the words of a setting that can't refer to a secret.
-func (s *service) plain(field string, words ...string) []string {
-	return s.checkPlain(field, s.asDeployed(words)...)
-}
-
-// checkPlain refuses the references in the words of a setting, and notes their secrets.
+// checkPlain refuses the references in the words of a setting that no container gets, and notes their secrets.
 func (s *service) checkPlain(field string, words ...string) []string {
-	text := strings.Join(words, " ")
-	if m := reference.FindStringSubmatch(text); m != nil {
-		s.refuse(field, "%s is not set, and a generated or stored value works only in `environment`; set it in .env", m[1])
+	if m := reference.FindStringSubmatch(strings.Join(words, " ")); m != nil {
+		s.refuse(field, "%s is not set, and only the variables and commands of a container can refer to secret/%s; set it in .env",
+			m[1], secret.Variables)
 		return nil
 	}
 	s.noteSecrets(field, words...)
 	return words
 }
 
-// noteSecrets reports the project's secrets in the words of a setting.
+// noteSecrets reports the project's credentials in the words of a setting.
 func (s *service) noteSecrets(field string, words ...string) {
 	text := strings.Join(words, " ")
-	for _, secrets := range []map[string]string{s.vars.secrets, s.vars.fallback.secrets} {
-		for name, value := range secrets {
-			if len(value) >= minReplaced && strings.Contains(text, value) || slices.Index(words, value) > 0 {
-				s.note("%s.%s contains the value of %s, which the history keeps in clear text", s.path, field, name)
-			}
+	for name, value := range s.vars.secrets {
+		if len(value) >= minRecognized && strings.Contains(text, value) {
+			s.note("%s.%s contains the value of %s, which the history keeps in clear text", s.path, field, name)
 		}
 	}
 }

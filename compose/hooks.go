@@ -3,7 +3,6 @@ package compose
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
-	"starling.dev/starling/kinds/pod"
 )
 
 // hooks converts post_start and pre_stop. It reads the service's environment and grace period, so it runs before their conversion.
@@ -23,19 +21,15 @@ func (s *service) hooks() {
 // hooksAt converts the hooks of a moment. Their names keep the order of the list. Since each may rely on the earlier ones, it omits all
 // if one can't be converted.
 func (s *service) hooksAt(setting, moment string, list []types.ServiceHook) {
-	if slices.ContainsFunc(list, s.needsSecret) {
-		s.omit(setting, "a hook gets secrets only from its container; set them in the service's environment, and use them as $$NAME")
-		return
-	}
-
 	trial := service{conversion: s.conversion, place: s.place, out: api.Fields{}}
 	for i, h := range list {
 		at := fmt.Sprintf("%s%s.hook-%02d.", app, moment, i+1)
-		trial.set(at+"command", api.List(s.plain(setting, h.Command...)...))
+		trial.set(at+"command", api.List(s.sealWords(hookAt(setting, i), h.Command)...))
 		trial.set(at+"user", api.Str(strings.Trim(h.User, ":")))
 		trial.set(at+"workdir", api.Str(h.WorkingDir))
 		for name, value := range s.ownVariables(h) {
-			trial.out[api.Child(at+"env", name)] = api.Str(value)
+			variable := entry{s.in.Name, hookAt(setting, i) + "." + name}
+			trial.out[api.Child(at+"env", name)] = api.Str(s.seal(variable, value, s.vars.words[variable]))
 		}
 		if h.Privileged {
 			s.omit(setting+".privileged", "a hook has the rights of its container")
@@ -77,16 +71,4 @@ func (s *service) ownVariables(h types.ServiceHook) map[string]string {
 		return inherited != nil && (*inherited == text || s.vars.reveal(*inherited) == s.vars.reveal(text))
 	})
 	return own
-}
-
-// needsSecret reports whether the spec of a hook would hold a secret in clear text, or refer to one.
-func (s *service) needsSecret(h types.ServiceHook) bool {
-	own, texts := api.Fields{}, slices.Clone(h.Command)
-	own[app+"env.command"] = api.Str(strings.Join(h.Command, " "))
-	for name, text := range s.ownVariables(h) {
-		own[api.Child(app+"env", name)], texts = api.Str(text), append(texts, text)
-	}
-
-	hasSecret := func(text string) bool { return reference.MatchString(s.vars.fallback.conceal(s.vars.conceal(text))) }
-	return len(pod.PlainPasswords(own)) > 0 || slices.ContainsFunc(texts, hasSecret)
 }

@@ -219,6 +219,7 @@ func (p *conversion) envName(path string) string {
 func (p *conversion) addLines(r *envfile.Reader, files []string, outer types.Mapping) {
 	for _, path := range files {
 		for name, from := range r.Origins {
+			p.vars.inFiles[assignment{name, r.Values[name]}] = true
 			if _, hidden := outer[name]; !hidden && from.File == p.shown(path) {
 				from.File = p.envName(path)
 				p.vars.lines[name] = line{from, r.Values[name]}
@@ -320,9 +321,10 @@ func (p *conversion) environmentOf(s types.ServiceConfig) (types.MappingWithEqua
 		}
 	}
 
-	for name, from := range r.Origins {
+	for name := range r.Values {
 		if _, isOwn := own[name]; !isOwn {
-			p.vars.origins[entry{s.Name, name}] = origin{Origin: from}
+			from := r.Origins[name] // a raw file has none
+			p.vars.origins[entry{s.Name, name}] = origin{Origin: from, isOpaque: true}
 			for _, lacking := range from.Lacks {
 				p.vars.absent[lacking], p.vars.unset[lacking] = true, true
 			}

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/secret"
 )
 
 // readProject reads the compose.yaml among the files, which are given as name and content.
@@ -98,7 +97,7 @@ func TestErrorsOfYAMLQuoteNoValue(t *testing.T) {
 func TestRawEnvFile(t *testing.T) {
 	p, err := readProject(t, "e", "# c\nA='pa$word\r\n",
 		"compose.yaml", "services: {a: {image: a, env_file: [{path: e, format: raw}, {path: none, required: false}]}}")
-	if err != nil || p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app+"env.A") != "'pa$word" {
+	if err != nil || cluster(p.Objects).variable("a", "A") != "'pa$word" {
 		t.Errorf("got %v, %v", p, err)
 	}
 }
@@ -203,40 +202,6 @@ func TestPlanWarnsOfNewFilesForAnExistingVolume(t *testing.T) {
 				t.Errorf("%q with %d volumes: %s, %v", content, len(c), got, err)
 			}
 		}
-	}
-}
-
-// A reference with another name would restart the service.
-func TestStoredValuesKeepTheirNames(t *testing.T) {
-	p, err := readProject(t, ".env", "DB_PWD=a-very-long-password\nMQ_PW=another-long-password", "compose.yaml", `services:
-  a:
-    image: a
-    environment:
-      A_PWD: ${DB_PWD}
-      POSTGRES_PASSWORD: ${DB_PWD}
-      APIKEY: ${MQ_PW}
-      URL: amqp://u:${MQ_PW}@mq
-      OPTIONS: -p ${MQ_PW}`)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	spec := p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]
-	for name, want := range map[string]string{
-		"POSTGRES_PASSWORD": referenceTo("a.POSTGRES_PASSWORD"),
-		"A_PWD":             referenceTo("a.POSTGRES_PASSWORD"),
-		"APIKEY":            referenceTo("a.APIKEY"),
-		"URL":               referenceTo("a.URL"),
-		"OPTIONS":           "-p " + referenceTo("MQ_PW"),
-	} {
-		if got := spec.String(app + "env." + name); got != want {
-			t.Errorf("%s is %s, want %s", name, got, want)
-		}
-	}
-
-	stored := p.Objects[api.Key{Kind: "Secret", Namespace: "p", Name: variablesSecret}]
-	if stored.String(api.Child(secret.Values, "MQ_PW")) != "another-long-password" {
-		t.Errorf("the secret is %v", stored)
 	}
 }
 

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -12,13 +11,13 @@ import (
 	"starling.dev/starling/kinds/secret"
 )
 
-// maxRemembered is the size of the plain values in a memory, which has to fit into the inventory.
-const maxRemembered = 16 << 10
+// maxPlain is the length of the longest value in a memory, which has to fit into the inventory.
+const maxPlain = 256
 
 // memory is the part of the inventory that describes the variables.
 type memory struct {
-	// plain has the values that specs show in clear text, and "" for the variables that were empty or not set. It hides the secret's
-	// value of the same name, which stays for the specs of earlier revisions.
+	// plain has the values that only shape specs, "" for the variables that were empty or not set, and valuesKey. It hides the
+	// secret's value of the same name, which stays for the specs of earlier revisions.
 	plain   map[string]string
 	sources map[string]source
 }
@@ -29,8 +28,6 @@ type source struct {
 	File string `json:"file,omitempty"`
 	// Shell means that it was exported, or typed.
 	Shell bool `json:"shell,omitempty"`
-	// Credential marks one that is plain, since a spec shows it.
-	Credential bool `json:"credential,omitempty"`
 	// Varies means that included projects have several values. None of them is stored.
 	Varies bool `json:"varies,omitempty"`
 }
@@ -66,8 +63,9 @@ func encodeMap[T string | source](m map[string]T) string {
 // recording stores the variables of an apply.
 type recording struct {
 	*conversion
-	settings map[string]string
-	fields   []string // the values in the specs, without secrets
+	settings, values map[string]string // see [store.settings] and [store.values]
+	passed           map[string]bool   // see [variables.passed]
+	fields           []string          // the values in the specs, without secrets
 }
 
 // remember stores each variable, once all objects are converted, and names those that change. It leaves the variables that the files
@@ -78,13 +76,9 @@ func (p *conversion) remember() {
 	maps.Copy(p.memory.plain, old.plain)
 	maps.Copy(p.memory.sources, old.sources)
 
-	r := recording{conversion: p, settings: maps.Clone(old.settings())}
+	r := recording{conversion: p, settings: maps.Clone(old.settings()), values: maps.Clone(old.values()), passed: v.passed()}
 	for _, key := range v.unneeded {
 		p.memory.plain[key] = ""
-	}
-	for key, text := range v.settings {
-		r.settings[key] = text
-		delete(p.memory.plain, key)
 	}
 	for key, object := range p.Objects {
 		if !secret.Is(key) {
@@ -105,7 +99,14 @@ func (p *conversion) remember() {
 		}
 	}
 
-	r.trim()
+	delete(p.memory.plain, valuesKey)
+	if len(r.values) > 0 {
+		p.memory.plain[valuesKey] = p.storeVersion(".values", encodeMap(r.values))
+	}
+	for key, text := range v.settings { // last, since the first version adds its key
+		r.settings[key] = text
+		delete(p.memory.plain, key)
+	}
 	if !maps.Equal(r.settings, old.settings()) {
 		p.store(secret.Settings, encodeMap(r.settings))
 	}
@@ -115,6 +116,7 @@ func (r recording) forget(name string) {
 	for _, key := range []string{name, beforeKey(name), lineKey(name)} {
 		delete(r.memory.plain, key)
 		delete(r.settings, key)
+		delete(r.values, key)
 	}
 	delete(r.memory.sources, name)
 }
@@ -179,7 +181,7 @@ func (r recording) recordGiven(name, value string) {
 		r.put(name, value, source{File: file}, v.stored.settings()[lineKey(name)])
 	default:
 		r.put(name, value, source{File: file, Shell: true}, builtFromOthers(name, l))
-		r.putEntry(name, beforeKey(name), before)
+		r.putEntry(beforeKey(name), before, r.onlyShapes(name, value))
 	}
 }
 
@@ -219,38 +221,64 @@ func (v *variables) withoutShell(name string) (value, file string, isKnown bool)
 func (r recording) put(name, value string, from source, text string) {
 	isCredential := r.vars.isCredential(r.source, name, value)
 	value = r.vars.reveal(value)
-	isPlain := r.isPlain(name, value, isCredential)
-	if reference.MatchString(value) || (describesComputer(name) && !isPlain) { // a generated part is not known yet
+	_, inFile := r.vars.lines[name]
+	if reference.MatchString(value) || (describesComputer(name) && !inFile) { // a generated part is not known yet
 		return
 	}
 
-	r.noteChange(name, value, isCredential && !isPlain)
+	r.noteChange(name, value, isCredential)
 	if text != "" {
 		r.settings[lineKey(name)] = text
 	}
-	switch {
-	case isPlain:
-		from.Credential = isCredential
-		r.memory.plain[name] = value
-	case isCredential:
+	if isCredential {
 		r.store(name, value)
-		if text == "" {
-			return
-		}
-	default:
-		r.settings[name] = value
+	} else {
+		r.putEntry(name, value, r.onlyShapes(name, value))
 	}
-	r.memory.sources[name] = from
+	if !isCredential || text != "" {
+		r.memory.sources[name] = from
+	}
 }
 
-// putEntry stores another value of a variable than the one in force.
-func (r recording) putEntry(name, key, value string) {
-	old := r.vars.stored.plain
-	if value == "" || value == old[name] || value == old[key] {
+// putEntry stores a value that is no credential.
+func (r recording) putEntry(key, value string, isPlain bool) {
+	if value == "" || (isPlain && len(value) <= maxPlain) {
 		r.memory.plain[key] = value
 	} else {
-		r.settings[key] = value
+		r.values[key] = value
 	}
+}
+
+// onlyShapes reports whether a spec shows the value of a variable, as it does a tag or a host, and no container gets it.
+func (r recording) onlyShapes(name, value string) bool {
+	if r.passed[name] {
+		return false
+	}
+	if value == r.vars.stored.plain[name] { // its service may not be selected
+		return true
+	}
+
+	quoted := api.Str(value)
+	return slices.ContainsFunc(r.fields, func(field string) bool { return strings.Contains(field, quoted[1:len(quoted)-1]) })
+}
+
+// passed returns the variables whose values may reach a container.
+func (v *variables) passed() map[string]bool {
+	var names []string
+	for _, origins := range []map[entry]origin{v.origins, v.words} {
+		for _, o := range origins {
+			names = append(names, o.Uses...)
+		}
+	}
+	for _, l := range v.lines {
+		names = append(names, l.Uses...)
+	}
+
+	passed := map[string]bool{}
+	for _, name := range names {
+		passed[name] = true
+	}
+	return passed
 }
 
 // noteChange names a variable that gets another value. The peer compares those that stay in the secret.
@@ -271,41 +299,9 @@ func describesComputer(name string) bool {
 	return slices.Contains([]string{"PWD", "HOME", "USER"}, name) || strings.HasPrefix(name, "COMPOSE_")
 }
 
-// isPlain reports whether the inventory may have a value: a spec shows it, or it is there already. A short credential may occur in a
-// spec by chance, so it must fill a whole field.
-func (r recording) isPlain(name, value string, isCredential bool) bool {
-	old := r.vars.stored.plain
-	switch {
-	case value == "":
-		return true
-	case confidential(name):
-		return false
-	case isCredential && (len(value) < minReplaced || r.vars.kept[name]):
-		return slices.Contains(r.fields, api.Str(value)) || value == old[name]
-	}
-
-	quoted := api.Str(value)
-	shows := func(field string) bool { return strings.Contains(field, quoted[1:len(quoted)-1]) }
-	return value == old[name] || value == old[beforeKey(name)] || slices.ContainsFunc(r.fields, shows)
-}
-
-// trim moves the largest plain values to the settings, until the rest fits into the inventory.
-func (r recording) trim() {
-	plain := r.memory.plain
-	smallestFirst := func(a, b string) int { return cmp.Or(len(plain[a])-len(plain[b]), strings.Compare(a, b)) }
-	size := 0
-	for _, name := range slices.SortedFunc(maps.Keys(plain), smallestFirst) {
-		size += len(name + plain[name])
-		if size > maxRemembered {
-			r.settings[name] = plain[name]
-			delete(plain, name)
-		}
-	}
-}
-
 // keepGenerated leaves the lengths of the generated values in the secret, which `peer secret rotate` needs.
 func (p *conversion) keepGenerated() {
-	values := p.Objects[secret.Key(p.Namespace, variablesSecret)]
+	values := p.newValues()
 	for _, name := range p.vars.stored.secret.Keys(secret.Generate) {
 		if values != nil && !values.Has(api.Child(secret.Values, name)) {
 			at := api.Child(secret.Generate, name)

@@ -82,18 +82,6 @@ func TestAnAddedServiceGetsAStoredPart(t *testing.T) {
 	}
 }
 
-func TestALargeVariableIsStoredOutsideOfTheInventory(t *testing.T) {
-	const services = `a: {image: a, environment: {A: "${BUNDLE}", V: "${HOST}"}}`
-	c, large := cluster{}, strings.Repeat("x", maxRemembered)
-	c.apply(t, services, "BUNDLE="+large, "HOST=a.test")
-	if got := c.apply(t, services); got != "a.test" || c.variable("a", "A") != large {
-		t.Errorf("got %q and %d bytes, want a.test and %d", got, len(c.variable("a", "A")), len(large))
-	}
-	if size := len(fmt.Sprint(c[config.Key("p", inventory)])); size > maxRemembered {
-		t.Errorf("the inventory has %d bytes", size)
-	}
-}
-
 // A $ before a reference would make it plain text.
 func TestASecretVariableMayFollowADollarSign(t *testing.T) {
 	const services = `a: {image: a, environment: {V: "$$2y$$${ADMIN_SECRET}"}}`
@@ -110,9 +98,9 @@ func TestASecretVariableMayFollowADollarSign(t *testing.T) {
 		t.Errorf("an apply without the variable gives %v, want %v", c[key], want)
 	}
 
-	p, _ := cluster{}.plan(t, services, Options{Cluster: cluster{}})
-	if notes := fmt.Sprint(p.Notes); !strings.Contains(notes, "services.a.environment.V is wrong") {
-		t.Errorf("a first apply without the variable has the notes %s", notes)
+	c = cluster{}
+	if c.mustDeploy(t, "services: {"+services+"}", ci); c.variable("a", "V") != "$2y$a-generated-value" {
+		t.Errorf("a first apply without the variable gives %q", c.variable("a", "V"))
 	}
 }
 

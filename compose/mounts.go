@@ -305,7 +305,7 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 				s.note("%s is not set, and so is empty; set it in .env", d.Environment)
 			}
 		}
-		f.content = map[string]string{f.single: strings.Join(s.plain(field, d.Content), "")}
+		f.content = map[string]string{f.single: strings.Join(s.checkPlain(field, d.Content), "")}
 	}
 	if use.Mode != nil && *use.Mode&0o111 != 0 {
 		f.executable = []string{f.single}

@@ -1,10 +1,13 @@
 package compose
 
 import (
+	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/compose-spec/compose-go/v2/consts"
 	"github.com/compose-spec/compose-go/v2/interpolation"
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
@@ -12,85 +15,200 @@ import (
 	"starling.dev/starling/internal/spec/envfile"
 )
 
-// origin describes the substitution of one text.
+// origin describes where the parts of one text come from. The zero value is that of a text which a Compose file has in full.
 type origin struct {
 	envfile.Origin
 	// template is the text, if it stands in a Compose file.
 	template string
-	// secret is one of its variables that has a secret value, or "".
-	secret string
-	// isKept means that the value has a stored credential.
-	isKept bool
+	// outline is the result with the names of its variables in place of their values, each between two [envfile.Hole].
+	outline string
+	values  map[string]string
+	// isOpaque means that the text comes from outside the Compose files, and has no outline.
+	isOpaque bool
 }
 
-// originMark stands between a value of a service's environment and the index of its origin, until the loader has merged the files.
+func (o origin) isLiteral() bool { return !o.isOpaque && !strings.Contains(o.outline, envfile.Hole) }
+
+// fill puts the values into an outline, or a word of one.
+func (o origin) fill(outline string) string {
+	parts := strings.Split(outline, envfile.Hole)
+	for i := 1; i < len(parts); i += 2 {
+		parts[i] = o.values[parts[i]]
+	}
+	return strings.Join(parts, "")
+}
+
+// outlineOf returns the outline of a template. The name of the project is no secret.
+func outlineOf(template string, values map[string]string) string {
+	outline, _ := substitute(template, func(name string) (string, bool) { // it has worked with the values
+		value, set := values[name]
+		if value == "" || name == consts.ComposeProjectName {
+			return value, set
+		}
+		return envfile.Hole + name + envfile.Hole, true
+	})
+	return outline
+}
+
+// originMark stands between a text that a container gets and the index of its origin, until the loader has merged the files.
 const originMark = "\x00origin "
 
-// markingCasts returns the loader's casts, one that adds originMark, and one that gives the commands of hooks a reference for their
-// secrets, as if those were not set. The loader calls a cast right after the substitution.
+// markingCasts returns the loader's casts, and those that add originMark. The loader calls a cast right after the substitution.
 func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tree.Path]interpolation.Cast {
 	casts = maps.Clone(casts)
-	casts[tree.NewPath("services", tree.PathMatchAll, "environment", tree.PathMatchAll)] = func(text string) (any, error) {
+	text := func(text string) (any, error) {
 		if text == v.last.template {
 			return text, nil
 		}
-		v.marked = append(v.marked, v.last)
-		return text + originMark + strconv.Itoa(len(v.marked)-1), nil
+		return v.mark(text, v.last), nil
+	}
+	word := func(word string) (any, error) {
+		if v.last.isLiteral() || slices.Contains([]string{"CMD", "CMD-SHELL", "NONE"}, word) { // the loader checks these
+			return word, nil
+		}
+		return v.mark(word, v.last), nil
 	}
 
-	inCommand := func(text string) (any, error) {
-		if v.last.secret != "" {
-			text = referenceTo(v.last.secret)
-		}
-		return text, nil
+	service := tree.NewPath("services", tree.PathMatchAll)
+	postStart, preStop := service.Next("post_start").Next(tree.PathMatchList), service.Next("pre_stop").Next(tree.PathMatchList)
+	for _, at := range []tree.Path{service, postStart, preStop} {
+		casts[at.Next("environment").Next(tree.PathMatchAll)] = text
 	}
-	for _, moment := range []string{"post_start", "pre_stop"} {
-		command := tree.NewPath("services", tree.PathMatchAll, moment, tree.PathMatchList, "command")
-		casts[command], casts[command.Next(tree.PathMatchList)] = inCommand, inCommand
+	for _, at := range []tree.Path{service.Next("entrypoint"), service.Next("command"), postStart.Next("command"), preStop.Next("command")} {
+		casts[at], casts[at.Next(tree.PathMatchList)] = v.markLine, word
 	}
+	test := service.Next("healthcheck").Next("test")
+	casts[test], casts[test.Next(tree.PathMatchList)] = word, word
 	return casts
 }
 
-// takeMarks removes originMark from the services, and records the origins of their values.
-func (v *variables) takeMarks(project *types.Project) {
-	for service, s := range project.AllServices() {
-		for name, given := range maps.Clone(s.Environment) {
-			if bare, _, marked := strings.Cut(name, originMark); marked { // an entry of a list, without a =
-				delete(s.Environment, name)
-				s.Environment[bare] = given
-				continue
-			}
+func (v *variables) mark(text string, o origin) string {
+	v.marked = append(v.marked, o)
+	return text + originMark + strconv.Itoa(len(v.marked)-1)
+}
 
-			text, index, _ := strings.Cut(value(given), originMark)
-			i, err := strconv.Atoi(index)
-			if err != nil || i < 0 || i >= len(v.marked) {
-				continue
-			}
+// markLine splits a command that is written as one line, and marks its words. As in Docker, a variable may give several.
+func (v *variables) markLine(line string) (any, error) {
+	o := v.last
+	if o.isLiteral() {
+		return line, nil
+	}
 
-			o := v.marked[i]
-			if !strings.HasPrefix(text, name+"=") { // an entry of a list begins with its name
-				o.template = strings.TrimPrefix(o.template, name+"=")
-				o.Pattern = strings.TrimPrefix(o.Pattern, name+"=")
-			}
-			s.Environment[name] = &text
-			v.origins[entry{service, name}] = o
+	var words, outlines types.ShellCommand
+	if err := words.DecodeMapstructure(v.reveal(line)); err != nil {
+		return nil, err
+	}
+	_ = outlines.DecodeMapstructure(o.outline) // without any, all words are opaque
+
+	marked := []any{}
+	for i, word := range words {
+		gives := func(outline string) bool { return v.reveal(o.fill(outline)) == word }
+		at := i
+		if len(outlines) != len(words) || !gives(outlines[i]) {
+			at = slices.IndexFunc(outlines, gives)
+		}
+
+		if at < 0 {
+			marked = append(marked, v.mark(word, origin{Origin: o.Origin, isOpaque: true}))
+		} else {
+			marked = append(marked, v.mark(o.fill(outlines[at]), origin{Origin: o.Origin, outline: outlines[at], values: o.values}))
 		}
 	}
+	return marked, nil
+}
+
+// unmark returns a text without originMark, and its origin if it had one.
+func (v *variables) unmark(marked string) (text string, o origin, isMarked bool) {
+	text, index, _ := strings.Cut(marked, originMark)
+	i, err := strconv.Atoi(index)
+	if err != nil || i < 0 || i >= len(v.marked) {
+		return marked, origin{}, false
+	}
+	return text, v.marked[i], true
+}
+
+// wordAt names a word of one of a service's commands, and hookAt the setting of one of its hooks.
+func wordAt(service, setting string, i int) entry { return entry{service, fmt.Sprint(setting, " ", i)} }
+func hookAt(moment string, i int) string          { return fmt.Sprint(moment, ".", i+1) }
+
+// takeMarks removes originMark from the services, and records the origins of their variables and words.
+func (v *variables) takeMarks(project *types.Project) {
+	for service, s := range project.AllServices() {
+		for name, o := range v.unmarkEnvironment(s.Environment) {
+			v.origins[entry{service, name}] = o
+		}
+
+		v.unmarkWords(service, "entrypoint", s.Entrypoint)
+		v.unmarkWords(service, "command", s.Command)
+		if s.HealthCheck != nil {
+			v.unmarkWords(service, "healthcheck", s.HealthCheck.Test)
+		}
+		for moment, hooks := range map[string][]types.ServiceHook{"post_start": s.PostStart, "pre_stop": s.PreStop} {
+			for i, h := range hooks {
+				v.unmarkWords(service, hookAt(moment, i), h.Command)
+				for name, o := range v.unmarkEnvironment(h.Environment) {
+					v.words[entry{service, hookAt(moment, i) + "." + name}] = o
+				}
+			}
+		}
+	}
+}
+
+func (v *variables) unmarkWords(service, setting string, words []string) {
+	for i, word := range words {
+		if text, o, isMarked := v.unmark(word); isMarked {
+			words[i], v.words[wordAt(service, setting, i)] = text, o
+		}
+	}
+}
+
+func (v *variables) unmarkEnvironment(env types.MappingWithEquals) map[string]origin {
+	origins := map[string]origin{}
+	for name, given := range maps.Clone(env) {
+		if bare, _, isMarked := strings.Cut(name, originMark); isMarked { // an entry of a list, without a =
+			delete(env, name)
+			env[bare] = given
+			continue
+		}
+
+		text, o, isMarked := v.unmark(value(given))
+		if !isMarked {
+			continue
+		}
+		if o.fill(o.outline) != text { // an entry of a list begins with its name
+			o.outline = strings.TrimPrefix(o.outline, name+"=")
+			o.Pattern = strings.TrimPrefix(o.Pattern, name+"=")
+		}
+		env[name], origins[name] = &text, o
+	}
+	return origins
+}
+
+// passedOn returns the origin of a variable that a service passes on under its own name.
+func (v *variables) passedOn(name, text string) origin {
+	v.addVariant(name, text)
+	values := map[string]string{name: text}
+	return origin{Origin: envfile.Origin{Uses: []string{name}}, outline: envfile.Hole + name + envfile.Hole, values: values}
 }
 
 // passOn gives the variables that a service passes on under their own names their values and origins.
 func (v *variables) passOn(service string, env types.MappingWithEquals) {
 	for name, given := range env {
 		at := entry{service, name}
-		_, isBuilt := v.origins[at]
-		text, set := v.outer[name]
-		if isBuilt || (given != nil && (!set || text != *given)) {
+		if _, isBuilt := v.origins[at]; isBuilt {
+			continue
+		}
+		if text, set := v.outer[name]; given != nil && (!set || text != *given) {
+			if v.inFiles[assignment{name, *given}] { // of an included project
+				v.origins[at] = v.passedOn(name, v.use(name, *given))
+			}
 			continue
 		}
 
-		o := origin{template: "${" + name + "}", Origin: envfile.Origin{Uses: []string{name}}}
 		v.emptyDiffers[name] = true
-		if text, set := v.lookUp(name); set {
+		text, set := v.lookUp(name)
+		o := v.passedOn(name, text)
+		if set {
 			env[name] = &text
 		} else {
 			v.absent[name] = true

@@ -257,13 +257,11 @@ func (p *conversion) convert(without []string) error {
 	p.overlapOnVolumes()
 	p.describeServices()
 	p.tieAdopted()
-	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
-		p.store(name, value)
-	}
+	p.storeVariants()
 	p.remember()
-	if p.hasCluster {
-		p.settleReferences()
-	}
+	p.settleReferences()
+	p.noteChangedEnvironments()
+	p.generateMissing()
 	p.keepGenerated()
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")

@@ -65,7 +65,7 @@ func (v *variables) recall(name string, hasDefault bool) (string, bool) {
 func (v *variables) storedValue(name string, hasDefault bool) (value string, counts bool) {
 	from := v.stored.sources[name]
 	value, isStored := v.stored.value(name)
-	isCredential := value != "" && (from.Credential || reference.MatchString(value) || looksLikeCredential(name, value))
+	isCredential := value != "" && (reference.MatchString(value) || isNamedCredential(name, value))
 	before, wasReplaced := v.stored.value(beforeKey(name))
 
 	switch {
@@ -78,7 +78,7 @@ func (v *variables) storedValue(name string, hasDefault bool) (value string, cou
 	case from.File != "":
 		return value, !v.read[from.File]
 	case value == "": // a password that was empty must not be generated
-		return "", !from.Shell && secretName().MatchString(name) && !hasDefault && len(v.read) == 0
+		return "", !from.Shell && generatedName().MatchString(name) && !hasDefault && len(v.read) == 0
 	case from.Shell:
 		return value, !hasDefault
 	}

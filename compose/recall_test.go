@@ -73,7 +73,11 @@ func (c cluster) mustDeploy(t *testing.T, file string, from checkout) string {
 
 // variable returns the value that the container of a service gets.
 func (c cluster) variable(service, name string) string {
-	text := c[api.Key{Kind: "Deployment", Namespace: "p", Name: service}].String(api.Child(app+"env", name))
+	return c.expand(c[deploymentKey(service)].String(api.Child(app+"env", name)))
+}
+
+// expand replaces the references in a text with the secret's current values.
+func (c cluster) expand(text string) string {
 	return reference.ReplaceAllStringFunc(text, func(ref string) string {
 		return c[secret.Key("p", variablesSecret)].String(api.Child(secret.Values, referredTo(ref)[0]))
 	})
@@ -282,7 +286,7 @@ func (c afterDeletion) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetRe
 }
 
 func TestVariablesLastAsLongAsTheDataOfADeletedProject(t *testing.T) {
-	const user = `a: {image: a, environment: {V: "${DB_USER:-dev}"}`
+	const user = `a: {image: a, user: "${DB_USER:-dev}"`
 	for more, want := range map[string]string{
 		`, volumes: ["./data:/data"]`: "shop",
 		``:                            "dev",
@@ -295,7 +299,7 @@ func TestVariablesLastAsLongAsTheDataOfADeletedProject(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.Objects[deploymentKey("a")].String(app + "env.V"); got != want {
+		if got := p.Objects[deploymentKey("a")].String(app + "user"); got != want {
 			t.Errorf("%s: got %q, want %q", more, got, want)
 		}
 	}

@@ -115,12 +115,13 @@ func (s *service) program() {
 	s.build(image)
 	s.set(app+"image", api.Str(image))
 	s.set(app+"defaults", api.Str(pod.DefaultsDocker))
+	in.Entrypoint, in.Command = s.sealWords("entrypoint", in.Entrypoint), s.sealWords("command", in.Command)
 	if in.Entrypoint != nil && strings.Join(in.Entrypoint, "") == "" { // it removes the image's
 		in.Entrypoint = take(&in.Command)
 		s.set(app+"skipEntrypoint", api.Bool(len(in.Entrypoint) == 0))
 	}
-	s.set(app+"command", api.List(s.plain("entrypoint", take(&in.Entrypoint)...)...))
-	s.set(app+"args", api.List(s.plain("command", take(&in.Command)...)...))
+	s.set(app+"command", api.List(take(&in.Entrypoint)...))
+	s.set(app+"args", api.List(take(&in.Command)...))
 	s.set(app+"workdir", api.Str(take(&in.WorkingDir)))
 	s.set(app+"user", api.Str(strings.Trim(take(&in.User), ":")))
 	s.set(app+"groups", api.List(take(&in.GroupAdd)...))
@@ -267,7 +268,7 @@ func (s *service) health() {
 		return
 	}
 	p := pod.Probe{Image: pod.ImageCheck}.With(host.Healthcheck{
-		Test: s.plain("healthcheck", h.Test...), Retries: int64(value(h.Retries)),
+		Test: s.sealWords("healthcheck", h.Test), Retries: int64(value(h.Retries)),
 		Interval: time.Duration(value(h.Interval)), Timeout: time.Duration(value(h.Timeout)), StartPeriod: time.Duration(value(h.StartPeriod)),
 	})
 	s.set(at+"exec", api.List(p.Exec...))

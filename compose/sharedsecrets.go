@@ -66,11 +66,9 @@ func (r *routers) settingsInUse(all *proxies) (texts []string) {
 // noteSharedSecrets reports the secrets of shared projects that the sites contain.
 func noteSharedSecrets(p *conversion) {
 	for _, other := range p.shared {
-		for _, secrets := range []map[string]string{other.vars.secrets, other.vars.fallback.secrets} {
-			for name, value := range secrets {
-				for _, key := range p.sitesWith(value) {
-					p.note("%s contains the value of %s of project %s, which the history keeps in clear text", key, name, other.source.Name)
-				}
+		for name, value := range other.vars.secrets {
+			for _, key := range p.sitesWith(value) {
+				p.note("%s contains the value of %s of project %s, which the history keeps in clear text", key, name, other.source.Name)
 			}
 		}
 	}
@@ -92,7 +90,7 @@ func noteSecretHeaders(p *conversion) {
 
 // sitesWith returns the sites that contain a secret. A short one may mean something else, and is never found.
 func (p *conversion) sitesWith(secret string) []api.Key {
-	if len(secret) < minReplaced {
+	if len(secret) < minRecognized {
 		return nil
 	}
 

@@ -22,8 +22,8 @@ type Store interface {
 
 // store reads the variables that earlier applies have left in the cluster. The zero value has none.
 //
-// A variable that a spec shows is in the inventory. A credential is a value of the project's secret, so that specs can refer to it.
-// Any other is among the settings, which are one value of that secret.
+// A variable that only shapes a spec is in the inventory. A credential is a value of the project's secret, under its own name. The
+// others together are one versioned value. The inventory refers to that, so they go back with a rollback.
 type store struct {
 	memory
 	// isDeployed means that the project has an inventory, or has left data behind.
@@ -35,6 +35,7 @@ type store struct {
 	fetch    func(name string) (*apiv1.RevealResponse, error)
 	revealed map[string]string
 	hidden   map[string]string // see settings
+	shared   map[string]string // see values
 	failed   error
 }
 
@@ -42,6 +43,13 @@ type store struct {
 func beforeKey(variable string) string { return "before " + variable } // the value that the shell has replaced
 func lineKey(variable string) string   { return "line " + variable }   // the line of an env file that builds it from others
 func fileKey(name string) string       { return "file " + name }       // the text of an optional env_file; plain if there is none
+
+const (
+	// valuesKey is the entry of the inventory with the reference to [store.values].
+	valuesKey = "other values"
+	// versionKey is the setting with the key for [variables.version].
+	versionKey = "version key"
+)
 
 func readStore(ctx context.Context, c Store, project string) (*store, error) {
 	if c == nil || project == "" {
@@ -121,13 +129,26 @@ func (s *store) reveal(name string) (string, bool) {
 	return got.GetValue(), true
 }
 
-// settings returns the entries that are neither credentials nor in the inventory. It is empty if a person has damaged them.
+// settings returns the stored lines and files. They may hold credentials, and so stay in a rollback. It is empty if a person has
+// damaged them.
 func (s *store) settings() map[string]string {
 	if s.hidden == nil {
 		text, _ := s.reveal(secret.Settings)
 		s.hidden = decodeMap[string](text)
 	}
 	return s.hidden
+}
+
+// values returns the variables that are neither credentials nor in the inventory.
+func (s *store) values() map[string]string {
+	if s.shared == nil {
+		var text string
+		for _, name := range referredTo(s.plain[valuesKey]) {
+			text, _ = s.reveal(name)
+		}
+		s.shared = decodeMap[string](text)
+	}
+	return s.shared
 }
 
 // decodeMap returns the entries of a JSON object, and none for any other text.
@@ -144,7 +165,7 @@ func (s *store) value(name string) (string, bool) {
 	if text, found := s.plain[name]; found {
 		return text, true
 	}
-	if text, found := s.settings()[name]; found {
+	if text, found := s.values()[name]; found {
 		return text, true
 	}
 	if slices.Contains(s.names, name) {

@@ -237,8 +237,10 @@ func TestAMissingVariableTakesNoStoredValueOutOfAnotherValue(t *testing.T) {
 		if key := (api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}); !maps.Equal(second.Objects[key], first.Objects[key]) {
 			t.Errorf("%v: the spec becomes %v, want %v", c, second.Objects[key], first.Objects[key])
 		}
-		if written := second.Objects[secret.Key("p", variablesSecret)].Keys(secret.Values); len(written) > 0 {
-			t.Errorf("%v: it overwrites %v", c, written)
+		for path, written := range second.Objects[secret.Key("p", variablesSecret)] {
+			if written != first.Objects[secret.Key("p", variablesSecret)][path] {
+				t.Errorf("%v: it overwrites %s", c, path)
+			}
 		}
 	}
 }
@@ -303,11 +305,14 @@ func TestAStoredVariableIsNeitherAskedForNorEmptiedInACommand(t *testing.T) {
 	c := cluster{}
 	c.apply(t, `a: {image: a, environment: {V: "${A_TOKEN}"}}`, "A_TOKEN=a-very-long-token")
 
-	_, err := read(t, `a: {image: a, command: ["${A_TOKEN}"]}`, Options{Cluster: c, Ask: func(name string) (string, error) {
+	p, err := read(t, `a: {image: a, command: ["${A_TOKEN}"]}`, Options{Cluster: c, Ask: func(name string) (string, error) {
 		t.Errorf("it asks for %s", name)
 		return "", nil
 	}})
-	if err == nil || !strings.Contains(err.Error(), "services.a.command: A_TOKEN is not set") {
-		t.Errorf("got %v, want a refusal", err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.Objects[deploymentKey("a")][app+"args"]; got != api.List(referenceTo("A_TOKEN")) {
+		t.Errorf("the arguments are %s, want a reference", got)
 	}
 }

@@ -13,31 +13,14 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/envfile"
-	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 )
 
-// variablesSecret is the name of the secret with the project's passwords.
+// variablesSecret is the name of the secret with the values that come from outside the Compose files.
 const variablesSecret = secret.Variables
 
-// minReplaced is the length from which a password is also replaced inside longer values, such as URLs. A shorter one,
-// such as postgres, may mean something else there.
-const minReplaced = 12
-
-var (
-	// secretName decides which values are generated and stored. So it must not follow the changes of package secretname.
-	secretName = lazy.Regexp(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
-	reference  = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
-	// escapedReference matches a reference after a $, which a pod reads as plain text.
-	escapedReference = regexp.MustCompile(`\$` + reference.String())
-)
-
-// confidential reports whether a variable is named like a secret. Only those that match secretName are generated.
-func confidential(name string) bool {
-	return secretName().MatchString(name) || pod.IsSecretName(name)
-}
+var reference = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
 
 func referenceTo(name string) string { return "${secret/" + variablesSecret + ":" + name + "}" }
 
@@ -56,6 +39,8 @@ type variables struct {
 	// lines has the variables of the env files of the project and of those that it includes, and read the names of these files.
 	lines map[string]line
 	read  map[string]bool
+	// inFiles holds all lines of these files, also those that another file hides.
+	inFiles map[assignment]bool
 
 	used   map[string]string // the values of the variables that the files name
 	kept   map[string]bool   // those of them that have their stored value
@@ -78,16 +63,16 @@ type variables struct {
 	// last is the origin of the text that was substituted last, and marked has those that originMark refers to.
 	last   origin
 	marked []origin
-	// origins describes the values in the services' environments.
-	origins map[entry]origin
+	// origins describes the values in the services' environments, and words the other texts that their containers get.
+	origins, words map[entry]origin
 
 	// marksSecrets gives a reference to every confidential variable without a value, so that its uses can be found.
 	marksSecrets bool
-	// secretSet holds the values of variables that are named like secrets, except those of fallback.
-	secretSet
-	// fallback holds those whose names only pod.IsSecretName knows, such as DB_PWD. They replace only text that would
-	// otherwise stay in the spec, since a stored value that gets another name restarts its services.
-	fallback secretSet
+	// variants has the values of each variable, in the order of their first use.
+	variants map[string][]string
+	// credentials caches isCredential, and secrets holds the credentials by their stored names, once collect has run.
+	credentials map[assignment]bool
+	secrets     map[string]string
 	// absolute holds the paths that were written as absolute ones. After loading, all paths are.
 	absolute map[string]bool
 	home     string // replaces ~ in them
@@ -100,7 +85,10 @@ type line struct {
 	value string
 }
 
-// entry names a value in a service's environment.
+// assignment is a variable with a value.
+type assignment struct{ name, value string }
+
+// entry names a value in a service's environment, or another of its settings.
 type entry struct{ service, name string }
 
 // whole returns the name under which the secret holds the entry's value, if it is secret as a whole.
@@ -113,23 +101,9 @@ func newVariables(project *Project, home string) variables {
 		used: map[string]string{}, kept: map[string]bool{}, absent: map[string]bool{}, varies: map[string]bool{},
 		given: map[string]string{}, unset: map[string]bool{}, settings: map[string]string{}, origins: map[entry]origin{},
 		emptyDiffers: map[string]bool{}, missingFiles: map[string][]string{}, inWholes: map[string]bool{},
-		secretSet: secretSet{secrets: map[string]string{}}, fallback: secretSet{secrets: map[string]string{}},
+		inFiles: map[assignment]bool{}, words: map[entry]origin{}, variants: map[string][]string{},
+		credentials: map[assignment]bool{}, secrets: map[string]string{},
 	}
-}
-
-// secretSet holds secret values by the names under which they are stored.
-type secretSet struct {
-	secrets map[string]string
-	// concealer replaces the secrets with references. It is nil until conceal needs it, and after they change.
-	concealer *strings.Replacer
-}
-
-// setOf returns the set for the value of a confidential variable.
-func (v *variables) setOf(name string) *secretSet {
-	if secretName().MatchString(name) || strings.HasSuffix(strings.ToUpper(name), "TOKEN") {
-		return &v.secretSet
-	}
-	return &v.fallback
 }
 
 // substitute replaces the variables in a text. It doesn't log those that are not set.
@@ -158,6 +132,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		}
 		if ok {
 			values[name] = value
+			v.addVariant(name, value)
 		}
 		return value, ok
 	})
@@ -165,7 +140,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		return "", err
 	}
 
-	v.last.Pattern = v.pattern(text, values)
+	v.last.Pattern, v.last.outline, v.last.values = v.pattern(text, values), outlineOf(text, values), values
 	if source := absoluteSource(out, v.home); source != "" && !strings.Contains(text, "PWD") {
 		v.absolute[source] = true
 	}
@@ -178,12 +153,7 @@ func (v *variables) valueIn(text, name string, lookUp template.Mapping) (string,
 		v.emptyDiffers[name] = true
 	}
 	if value, set := lookUp(name); set {
-		value = v.use(name, value)
-		if value != "" && confidential(name) && !reference.MatchString(value) {
-			v.remember(name, value)
-			v.last.secret = name
-		}
-		return value, true
+		return v.use(name, value), true
 	}
 	if !matters(text, name, lookUp) {
 		return "", false
@@ -256,33 +226,9 @@ func isMeantAsVariable(name, text string) bool {
 	return strings.Contains(text, "${"+name) || name == strings.ToUpper(name)
 }
 
-// remember adds a secret value. Included files may give one name several values, or leave it unset.
-func (v *variables) remember(name, value string) {
-	set := v.setOf(name)
-	for n, at := 2, name; ; n, at = n+1, fmt.Sprint(name, ".", n) {
-		if old, taken := set.secrets[at]; old == value || !taken && v.given[at] != referenceTo(at) {
-			set.secrets[at], set.concealer = value, nil
-			return
-		}
-	}
-}
-
-// collect remembers the secrets that services get without a variable, for example from env_file.
-func (v *variables) collect(project *types.Project) {
-	for _, service := range project.ServiceNames() {
-		env := project.Services[service].Environment
-		for _, name := range slices.Sorted(maps.Keys(env)) {
-			set, text := v.setOf(name), value(env[name])
-			if confidential(name) && len(text) >= minReplaced && !strings.Contains(set.conceal(text), "${") {
-				set.secrets[service+"."+name], set.concealer = text, nil
-			}
-		}
-	}
-}
-
 // supply returns the value for a variable that has none, and no stored one. A required one is never generated.
 func (v *variables) supply(name string, isRequired bool) string {
-	isGenerated := (secretName().MatchString(name) && !isRequired) || (v.marksSecrets && confidential(name))
+	isGenerated := (generatedName().MatchString(name) && !isRequired) || (v.marksSecrets && confidential(name))
 	value, known := v.given[name]
 
 	switch {
@@ -291,16 +237,9 @@ func (v *variables) supply(name string, isRequired bool) string {
 	case known || v.failed != nil || v.stored.failed != nil:
 	case isGenerated:
 		v.given[name] = referenceTo(name)
-		if other, set := v.secrets[name]; set {
-			delete(v.secrets, name)
-			v.remember(name, other)
-		}
 	case v.ask != nil:
 		v.given[name], v.failed = v.ask(name)
 		v.used[name] = v.given[name]
-		if v.given[name] != "" && confidential(name) {
-			v.remember(name, v.given[name])
-		}
 	case !isRequired:
 		v.given[name] = ""
 		v.project.note("%s is not set, and so is empty; set it in .env", name)
@@ -318,41 +257,16 @@ func (v *variables) empty() (lines string) {
 	return lines
 }
 
-// conceal replaces the values of secret variables in a text with references.
-func (v *secretSet) conceal(text string) string {
-	if len(text) < minReplaced {
-		return text
-	}
-	if strings.Contains(text, "$") {
-		return v.replacer(text).Replace(text)
-	}
-
-	if v.concealer == nil {
-		v.concealer = v.replacer("")
-	}
-	return v.concealer.Replace(text)
-}
-
-// replacer returns the replacements for a text. They leave its references and the names of its variables alone.
-func (v *secretSet) replacer(text string) *strings.Replacer {
-	var pairs []string
-	for _, ref := range reference.FindAllString(text, -1) {
-		pairs = append(pairs, ref, ref)
-	}
-	longestFirst := func(a, b string) int { return cmp.Or(len(v.secrets[b])-len(v.secrets[a]), strings.Compare(a, b)) }
-	for _, name := range slices.SortedFunc(maps.Keys(v.secrets), longestFirst) {
-		if value := v.secrets[name]; len(value) >= minReplaced && !strings.Contains(text, "$"+value) {
-			pairs = append(pairs, value, referenceTo(name))
-		}
-	}
-	return strings.NewReplacer(pairs...)
+// newValues returns the spec that this apply gives the project's secret, or nil. passwords creates it.
+func (p *conversion) newValues() api.Fields {
+	return p.Objects[secret.Key(p.Namespace, variablesSecret)]
 }
 
 func (p *conversion) passwords() api.Fields {
 	return p.object(secret.Key(p.Namespace, variablesSecret), "the variables")
 }
 
-// store adds a secret variable to the project's secret. One without a value keeps its stored one, or is generated.
+// store adds a value to the project's secret. One without a value keeps its stored one, or is generated.
 func (p *conversion) store(name, value string) {
 	if value != "" {
 		p.passwords()[api.Child(secret.Values, name)] = api.Str(value)

@@ -32,7 +32,9 @@ type DataID struct{ PodID, Container, Version string }
 
 // Content is the data of one container.
 type Content struct {
-	Env        map[string]string
+	Env map[string]string
+	// Words maps the words of its commands that have references to their texts with the values.
+	Words      map[string]string
 	Mounts     map[string]map[string]string // files by mount and name
 	Executable map[string][]string          // names of files by mount
 	// Attributes holds those that differ from the defaults, by mount and name. They add directories and links.

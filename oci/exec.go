@@ -84,12 +84,16 @@ func execIn(inside context.Context, r *Runtime, task containerd.Task, id, contai
 			return 0, r.execFailure(container, e, err)
 		}
 	}
+	command := processSpec(spec.Process, e)
+	if err := datadir.ExpandWords(command, spec.Annotations[envFileAnnotation]); err != nil {
+		return 0, r.execFailure(container, e, err)
+	}
 	pipes, err := datadir.Of(r.cfg.Namespace).Pipes()
 	if err != nil {
 		return 0, r.execFailure(container, e, err)
 	}
 	stdin := newStdin(e.Stdin)
-	process, err := task.Exec(inside, id, processSpec(spec.Process, e), execIO(e, stdin, pipes))
+	process, err := task.Exec(inside, id, command, execIO(e, stdin, pipes))
 	if err != nil {
 		return 0, r.execFailure(container, e, err)
 	}

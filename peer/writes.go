@@ -275,7 +275,7 @@ func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, 
 			delete(after, e.Path)
 			continue
 		}
-		if fault := w.supported(key, e.Path); fault != nil {
+		if fault := w.supported(key, e.Path, e.New); fault != nil {
 			return fault
 		}
 		after[e.Path] = e.New
@@ -288,9 +288,9 @@ func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, 
 	return nil
 }
 
-// supported refuses a field that the peer of some machine would ignore.
-func (w *writes) supported(key api.Key, path string) *api.Error {
-	since := features.Since(kinds.Catalog(), key.Kind, path)
+// supported refuses a field that the peer of some machine would ignore, or whose value it would misread.
+func (w *writes) supported(key api.Key, path, value string) *api.Error {
+	since := max(features.Since(kinds.Catalog(), key.Kind, path), features.SinceValue(path, value))
 	if since == 0 {
 		return nil
 	}

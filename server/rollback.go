@@ -24,6 +24,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	var change rollback.Change
 	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		change, fault = rollbackOf(ctx, c, req)
+		change.Edits = rollback.WithVersions(c, change.Edits)
 		return fault
 	})
 	if err != nil {

@@ -36,5 +36,10 @@ func unknownField(spec, machine api.Fields) string {
 			return paths[i]
 		}
 	}
+	for _, path := range paths {
+		if features.Lacks(machine, features.SinceValue(path, spec[path])) {
+			return path
+		}
+	}
 	return ""
 }

@@ -37,6 +37,16 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 	}
 }
 
+func TestAReferenceInACommandAvoidsAPeerThatWouldPassItOnAsText(t *testing.T) {
+	old := api.Fields{"status.version": `"0.4.0"`, features.Field: api.Int(features.Privacy - 1)}
+	for path, want := range map[string]bool{"args": true, "probes.readiness.exec": true, "preStop.a.command": true, "env.A": false} {
+		spec := api.Fields{"spec.containers.app." + path: api.List("-p${secret/db:password}")}
+		if got := unknownField(spec, old) != ""; got != want {
+			t.Errorf("%s: the old peer is avoided: %t, want %t", path, got, want)
+		}
+	}
+}
+
 func TestARangeSparesThePortsOfTheCluster(t *testing.T) {
 	ports := HostPorts(api.Fields{FieldPortRanges: api.List("51819-51821:1001-1003")})
 	if len(ports) != 2 || ports[0].Host != 51819 || ports[1].Host != 51821 || ports[1].Pod != 1003 {

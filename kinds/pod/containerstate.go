@@ -30,6 +30,7 @@ type containerReads struct {
 	shareOutputs
 
 	forContainer
+	referringWords
 	Restore workload.Restore
 }
 

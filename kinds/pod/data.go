@@ -23,6 +23,7 @@ type dataReads struct {
 	Spec    fields.PodSpec
 	Machine string `path:"status.machine"`
 	pinnedValues
+	referringWords
 }
 
 // dataOutputs are the outputs of the step data.
@@ -77,7 +78,7 @@ func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 	r := codec.Decode[dataReads](in.Fields)
 	pins := r.Pins.Strings()
 	for container, c := range r.Spec.Containers().All() {
-		for _, u := range usesIn(c) {
+		for _, u := range usesWith(c, r.Words[container]) {
 			problem := fmt.Sprintf("has no value %q", u.name)
 			if !slices.Contains(pins, u.source) {
 				problem = "does not exist"
@@ -95,12 +96,15 @@ func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 func provided(r dataReads) (out dataOutputs) {
 	pins := r.Pins.Strings()
 	for container, c := range r.Spec.Containers().All() {
-		uses := usesIn(c)
+		uses := usesWith(c, r.Words[container])
 		if len(uses) == 0 {
 			continue
 		}
 
 		fixed, live := fmt.Sprintf("%q", referringEnv(c)), ""
+		if words := r.Words[container]; len(words) > 0 {
+			fixed += fmt.Sprintf("%q", words)
+		}
 		for _, u := range uses {
 			at := mountPath(container, u.mount)
 			fixed += fmt.Sprintf("%q %q %q", u.source, u.name, u.mount)
@@ -142,7 +146,7 @@ func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecyc
 
 	for _, container := range slices.Sorted(maps.Keys(out.Versions)) {
 		c, next := r.Spec.Containers().Get(container), out.Versions[container]
-		content, err := contentOf(ctx, h, in.Key.Namespace, c, r.Pins.Strings())
+		content, err := contentOf(ctx, h, in.Key.Namespace, c, r.Words[container], r.Pins.Strings())
 		if err == nil {
 			err = h.Data().Write(host.DataID{PodID: in.ID, Container: container, Version: next.Fixed}, content)
 		}
@@ -156,11 +160,11 @@ func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecyc
 	return codec.Encode(out), nil
 }
 
-// contentOf fetches the pinned values of a container, and returns its variables and files.
-func contentOf(ctx context.Context, h stephost.Host, namespace string, c containerView, pins []string) (host.Content, error) {
-	content := host.Content{Env: referringEnv(c), Mounts: map[string]map[string]string{}}
+// contentOf fetches the pinned values of a container, and returns its variables, words and files.
+func contentOf(ctx context.Context, h stephost.Host, namespace string, c containerView, words, pins []string) (host.Content, error) {
+	content := host.Content{Env: referringEnv(c), Words: map[string]string{}, Mounts: map[string]map[string]string{}}
 	values := map[use]map[string]string{}
-	for _, u := range usesIn(c) {
+	for _, u := range usesWith(c, words) {
 		var err error
 		if values[u], err = h.Values(ctx, u.key(namespace), u.versions(pins)); err != nil {
 			return content, err
@@ -173,8 +177,12 @@ func contentOf(ctx context.Context, h stephost.Host, namespace string, c contain
 		}
 	}
 
+	valueOf := func(u use) string { return values[u][u.name] }
 	for variable, text := range content.Env {
-		content.Env[variable] = expand(text, func(u use) string { return values[u][u.name] })
+		content.Env[variable] = expand(text, valueOf)
+	}
+	for _, word := range words {
+		content.Words[word] = expand(word, valueOf)
 	}
 	return content, nil
 }
@@ -193,7 +201,7 @@ func addData(h stephost.Host, podID string, r containerReads, specs []host.Conta
 		}
 
 		declared := r.Spec.Containers().Get(c.Name)
-		for _, u := range usesIn(declared) {
+		for _, u := range usesWith(declared, r.Words[c.Name]) {
 			used = append(used, id)
 			if u.mount == "" {
 				c.EnvFile = h.Data().EnvFile(id)

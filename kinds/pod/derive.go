@@ -64,6 +64,9 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) (d derived) {
 	}
 	d.forImage = deriveImage(o, c)
 	d.Pins = derivePins(o, c)
+	if d.Pins != "" {
+		d.referringWords = deriveWords(o.Fields)
+	}
 
 	machine, exists := c.Object(api.Key{Kind: "Machine", Name: name})
 	if !exists {

@@ -20,6 +20,7 @@ type derived struct {
 
 	completion
 	pinnedValues
+	referringWords
 	// Restore also covers the conversion of a volume to or from sync, for which the pod stops in the same way.
 	workload.Restore
 

@@ -28,13 +28,13 @@ var hookFields = slices.Concat(fieldsOfHook(groupPostStart+".*", "1m"), fieldsOf
 func fieldsOfHook(at, timeout string) []api.Field {
 	return []api.Field{
 		{Path: at + ".command", Type: api.TypeStrings, Required: true, Since: features.Projects,
-			Doc: "The program and its arguments. No shell reads them."},
+			Doc: "The program and its arguments. No shell reads them. They may have references, like the container's env."},
 		{Path: at + ".user", Type: api.TypeString, Since: features.Projects,
 			Doc: "The user that runs the command, as USER or USER:GROUP. By default, the container's."},
 		{Path: at + ".workdir", Type: api.TypeString, Since: features.Projects,
 			Doc: "The working directory of the command. By default, the container's."},
 		{Path: at + ".env.*", Type: api.TypeString, Since: features.Projects,
-			Doc: "The value of one variable, as plain text."},
+			Doc: "The value of one variable. It may have references, like one of the container."},
 		{Path: at + ".timeout", Type: api.TypeDuration, Computed: timeout, Since: features.Projects,
 			Doc: "How long the command may run. It is then killed, and has failed."},
 	}
@@ -47,7 +47,7 @@ var hookGroups = slices.Concat(
 	groupsOfHooks(groupPreStop, "Commands that run in the container before its stop signal, also before a sleep, in the order of "+
 		"their names. They count against stop.grace, of which they leave the program 2s, or half if that is less. If one fails, the "+
 		"signal follows at once. They don't run if the container exits by itself or is killed. All run again if an edit or a restart "+
-		"of the peer interrupts one. A change restarts nothing."),
+		"of the peer interrupts one. A change restarts the container only if it concerns a reference."),
 )
 
 func groupsOfHooks(at, doc string) []api.Group {
@@ -106,9 +106,6 @@ func momentRules(f api.Fields, group string, hooks []host.Hook, add api.Report) 
 		at := api.Child(group, h.Name)
 		if f.Has(at+".command") && len(h.Command) == 0 {
 			add(at+".command", "the list is empty; write the command and its arguments")
-		}
-		if slices.ContainsFunc(slices.Concat(h.Command, h.Env), func(text string) bool { return len(references(text)) > 0 }) {
-			add(at, "references work only in the env of the container, whose variables the hook has too")
 		}
 		processRules(f, at, add)
 		add.DurationRange(f, at+".timeout", time.Second, maxGrace)

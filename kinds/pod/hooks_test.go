@@ -36,7 +36,7 @@ func TestMistakesInAHookGetARemedy(t *testing.T) {
 		"the list is empty":    {start + "command": "[]"},
 		"which is 0s":          {stop + "command": api.List("x"), "spec.stop.grace": `"0s"`},
 		"mount a script":       {stop + "command": api.List(strings.Repeat("&", maxHooks/5))},
-		"references work only": {start + "env.A": api.Str("${secret/db:password}")},
+		"name an object":       {start + "env.A": api.Str("${secret/db}")},
 		"not an absolute path": {stop + "workdir": `"srv"`},
 		"is not a user":        {start + "user": `"a b"`},
 		"1s":                   {start + "timeout": `"0s"`},

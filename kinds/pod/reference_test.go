@@ -12,7 +12,7 @@ func TestMisspeltReferenceDoesNotBecomeThePassword(t *testing.T) {
 		"${secret/db:password}": false, "$${secrets/db:password}": false, "${secrets}": false,
 	} {
 		refused := false
-		useRules(api.Fields{"spec.containers.app.env.A": api.Str(value)}, "spec.containers.app", func(string, string, ...any) { refused = true })
+		useRules(api.Fields{"spec.containers.app.env.A": api.Str(value)}, "app", func(string, string, ...any) { refused = true })
 		if refused != want {
 			t.Errorf("%s: refused is %v", value, refused)
 		}

@@ -40,6 +40,7 @@ func CheckSpec(f api.Fields, add api.Report) {
 	for _, name := range containers {
 		containerRules(f, api.Child("spec.containers", name), add)
 		hookRules(f, name, add)
+		useRules(f, name, add)
 	}
 	for _, name := range f.Keys("spec.volumes") {
 		volume.Check(f, api.Child("spec.volumes", name), add)
@@ -100,7 +101,6 @@ func containerRules(f api.Fields, at string, add api.Report) {
 	}
 	CheckResources(f, at+".resources", add)
 	reservationRules(f, at+".resources", add)
-	useRules(f, at, add)
 	isolationRules(f, at, add)
 	mountRules(f, at+".mounts", add)
 }

@@ -28,7 +28,7 @@ const FieldPins = "spec.parent.pins"
 type use struct {
 	source string // "config/NAME" or "secret/NAME"
 	name   string // of the value; empty for all values
-	mount  string // empty for a reference in the environment, and for the credentials of a share
+	mount  string // empty for a reference, and for the credentials of a share
 	live   bool   // the files are replaced while the container runs
 }
 
@@ -43,7 +43,7 @@ func (u use) key(namespace string) api.Key {
 // also matches incomplete references and the plural of a kind, so that they can be refused.
 var reference = regexp.MustCompile(`(\$?)\$\{((?:config|secret)s?/[^:}]*)(?::([^}]*)\})?`)
 
-// expand replaces the references in the value of an environment variable.
+// expand replaces the references in a variable or a word.
 func expand(text string, value func(use) string) string {
 	if !strings.Contains(text, "${") {
 		return text
@@ -57,7 +57,7 @@ func expand(text string, value func(use) string) string {
 	})
 }
 
-// references returns the uses in the value of an environment variable.
+// references returns the uses in a variable or a word.
 func references(text string) (list []use) {
 	expand(text, func(u use) string {
 		list = append(list, u)
@@ -91,7 +91,13 @@ func onChange(c containerView) string { return cmp.Or(c.OnChange(), ChangeRestar
 
 func usesOf(f api.Fields, container string) []use { return usesIn(containersOf(f).Get(container)) }
 
-func usesIn(c containerView) (list []use) {
+func usesIn(c containerView) []use { return usesWith(c, wordsOf(c)) }
+
+// usesWith is [usesIn] for a step, which reads the container's [wordsOf] in place of their fields.
+func usesWith(c containerView, words []string) (list []use) {
+	for _, word := range words {
+		list = append(list, references(word)...)
+	}
 	for _, text := range c.Env().All() {
 		list = append(list, references(text)...)
 	}
@@ -236,20 +242,25 @@ func PlainPasswords(f api.Fields) (names []string) {
 	return names
 }
 
-// useRules checks how the container at a path uses configs and secrets.
-func useRules(f api.Fields, at string, add api.Report) {
-	for _, variable := range f.Keys(at + ".env") {
-		path := api.Child(at+".env", variable)
-		for _, u := range references(f.String(path)) {
-			if u.name == "" || api.CheckName(u.key("").Name) != nil {
-				add(path, "the reference to %s is invalid; name an object of the same namespace and one of its values, as in ${secret/db:password}", u.source)
-			}
+// referenceRules checks the references in the text at a path.
+func referenceRules(text, path string, add api.Report) {
+	for _, u := range references(text) {
+		if u.name == "" || api.CheckName(u.key("").Name) != nil {
+			add(path, "the reference to %s is invalid; name an object of the same namespace and one of its values, "+
+				"as in ${secret/db:password}", u.source)
 		}
 	}
-	for _, path := range []string{at + ".command", at + ".args"} {
-		if len(references(f[path])) > 0 {
-			add(path, "references work only in env, since every user of the machine can read arguments; use a variable, or mount a file")
-		}
+}
+
+// useRules checks how a container uses configs and secrets.
+func useRules(f api.Fields, container string, add api.Report) {
+	at, c := containerPath(container), containersOf(f).Get(container)
+	for _, variable := range f.Keys(at + ".env") {
+		path := api.Child(at+".env", variable)
+		referenceRules(f.String(path), path, add)
+	}
+	for _, word := range wordsOf(c) {
+		referenceRules(word, at, add)
 	}
 	if how := f.String(at + ".onChange"); how != "" && how != ChangeRestart && how != ChangeNone && !signals[how] {
 		add(at+".onChange", "%q is unknown; write restart, none, or a signal such as SIGHUP", how)

@@ -86,6 +86,10 @@ func (d Dir) Write(id host.DataID, c host.Content) error {
 	temp := filepath.Join(d.path(id), "new")
 	readable := host.Attributes{Mode: 0o644, UID: os.Geteuid(), GID: os.Getegid()}
 	err = cmp.Or(err, os.MkdirAll(d.path(id), 0o700), replace(d.EnvFile(id), temp, string(env), readable))
+	if len(c.Words) > 0 {
+		words, _ := json.Marshal(c.Words) // strings marshal
+		err = cmp.Or(err, replace(wordsFile(d.EnvFile(id)), temp, string(words), readable))
+	}
 	for mount, files := range c.Mounts {
 		err = cmp.Or(err, d.write(d.MountDir(id, mount), temp, newMountFiles(files, c.Executable[mount], c.Attributes[mount]), "."))
 	}

@@ -69,6 +69,17 @@ func TestVariablesStayOutOfTheBundle(t *testing.T) {
 	}
 }
 
+func TestTheBundleInMemoryHasTheValuesOfTheCommand(t *testing.T) {
+	d := tempDir(t)
+	t.Chdir(t.TempDir())
+	must(t, d.Write(id, host.Content{Words: map[string]string{"-p${secret/db:password}": "-phunter2"}}),
+		os.WriteFile("config.json", []byte(`{"process":{"args":["mysql","-p${secret/db:password}"]}}`), 0o600),
+		CompleteBundleAt(".", d.EnvFile(id)))
+	if spec, _ := os.ReadFile("config.json"); !strings.Contains(string(spec), `["mysql","-phunter2"]`) {
+		t.Errorf("the spec is %s", spec)
+	}
+}
+
 func TestNothingIsWrittenThroughALink(t *testing.T) {
 	d, outside := tempDir(t), t.TempDir()
 	link := map[string]map[string]host.Attributes{"m": {"sub": {Mode: os.ModeSymlink, UID: os.Getuid(), GID: os.Getgid(), Link: outside}}}

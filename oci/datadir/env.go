@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -47,18 +48,53 @@ func Expand(env []string, file string) ([]string, error) {
 	return env, nil
 }
 
+// wordsFile returns the file beside an env file that has the container's words with references, and their texts with the values.
+func wordsFile(envFile string) string { return envFile + ".words" }
+
+// ExpandWords replaces the references in the arguments and variables of a process. file is the env file of its container.
+func ExpandWords(p *specs.Process, file string) error {
+	if file == "" {
+		return nil
+	}
+
+	var words map[string]string
+	raw, err := os.ReadFile(wordsFile(file))
+	if err == nil {
+		err = json.Unmarshal(raw, &words)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the values of the container's commands: %w", err)
+	}
+
+	p.Args, p.Env = withValues(p.Args, words), withValues(p.Env, words)
+	return nil
+}
+
+func withValues(list []string, words map[string]string) []string {
+	list = slices.Clone(list)
+	for i, word := range list {
+		if text, refers := words[word]; refers {
+			list[i] = text
+		}
+	}
+	return list
+}
+
 // CompleteBundle adds the variables of an env file to the bundle in the working directory.
 //
 // Deprecated: Use [CompleteBundleAt].
 func CompleteBundle(file string) error { return CompleteBundleAt(".", file) }
 
-// CompleteBundleAt adds the variables of an env file to the bundle in a directory.
+// CompleteBundleAt adds the variables of an env file, and the values of the command, to the bundle in a directory.
 func CompleteBundleAt(dir, file string) error {
 	name := dir + "/config.json" // filepath.Join would drop a ".." after a link
 	var spec specs.Spec
 	raw, err := os.ReadFile(name)
 	if err == nil {
 		err = json.Unmarshal(raw, &spec)
+	}
+	if err == nil {
+		err = ExpandWords(spec.Process, file)
 	}
 	if err == nil {
 		spec.Process.Env, err = Expand(spec.Process.Env, file)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -12,6 +13,7 @@ import (
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -190,6 +192,8 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.warn("%s is newer, and stays, since it is in the namespace default", key)
 	case admit.Sealed(key) && !exists:
 		r.warn("%s was deleted, and its values are erased; set them again", key)
+	case secret.IsVariables(key):
+		r.nameCredentials(edit, seen.Object.Fields)
 	case admit.Sealed(key) && edit.Restores > 0:
 		r.warn("%s has changed since, and stays as it is; `peer rollback %[1]s --to %d` restores its values", key, edit.Restores)
 	case admit.Sealed(key), volume.Is(key) && exists:
@@ -202,6 +206,25 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.Edits = append(r.Edits, edit)
 	}
 	return nil
+}
+
+// nameCredentials warns of the credentials that have another value now than in the edit of the project's secret.
+func (r *restore) nameCredentials(edit peer.Edit, now api.Fields) {
+	var names []string
+	for _, name := range edit.Fields.Keys(secret.Values) {
+		if at := api.Child(secret.Values, name); secret.NamesCredential(name) && edit.Fields[at] != now[at] {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+
+	remedy := fmt.Sprintf("`peer history %s` lists its own revisions", edit.Key)
+	if edit.Restores > 0 {
+		remedy = fmt.Sprintf("`peer rollback %s --to %d` restores its values", edit.Key, edit.Restores)
+	}
+	r.warn("%s has changed since, and its credentials stay as they are: %s; %s", edit.Key, strings.Join(names, ", "), remedy)
 }
 
 // isOlder reports whether an object first had the spec of an edit before it first had its current one. An older migration may fail on a

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
@@ -22,6 +23,9 @@ import (
 // digests, so the spec names them.
 func restoring(key api.Key, o *crdt.Object, revision uint64, spec api.Fields) peer.Edit {
 	update.KeepOriginal(o.Values(), spec)
+	if secret.IsVariables(key) {
+		keepVersions(o.Values(), spec)
+	}
 	if o.Deleted() && IsWorkload(key) {
 		pod.PinKept(statusOf(o), pod.DigestLoop(kinds.Catalog().Table(key.Kind)), revision, spec)
 	}

@@ -45,6 +45,7 @@ func (r Restorer) Plan(ctx context.Context, req *apiv1.RollbackRequest) (rollbac
 			return fault
 		}
 		restore, fault = rollback.WithData(c, point, rand.Text(), now)
+		restore.Edits = rollback.WithVersions(c, restore.Edits)
 		return cmp.Or(fault, r.Privileges.MayWrite(access.CallerOf(ctx), c, restore.Edits))
 	})
 	if err != nil {

@@ -180,7 +180,7 @@ func (p *Prepared) seal(ctx context.Context, s Secrets, e *peer.Edit, mode Mode)
 		return err
 	}
 	p.Items = append(p.Items, items...)
-	if e.Kind == peer.EditApply && mode != Exact && e.Key.Name == secret.Variables {
+	if e.Kind == peer.EditApply && mode != Exact && secret.IsVariables(e.Key) {
 		p.noteVariables(e.Key, refs.Current, e.Fields)
 	}
 	return checkValues(e.Key, given, e.Fields)
@@ -190,7 +190,7 @@ func (p *Prepared) seal(ctx context.Context, s Secrets, e *peer.Edit, mode Mode)
 func (p *Prepared) noteVariables(key api.Key, old map[string]string, sealed api.Fields) {
 	for _, name := range sealed.Keys(secret.Values) {
 		ref := sealed.String(api.Child(secret.Values, name))
-		if old[name] != "" && old[name] != ref && name != secret.Settings {
+		if old[name] != "" && old[name] != ref && secret.NamesCredential(name) {
 			p.Notes = append(p.Notes, fmt.Sprintf("%s: %s changes", key, name))
 		}
 	}
