@@ -16,6 +16,7 @@ func TestAClusterNeedsTheReleaseOfWhatItUses(t *testing.T) {
 	open := exemption.Topic{Name: "open", Uses: func(lifecycle.Cluster) []exemption.Use { return []exemption.Use{{Object: web}} }}
 	listed := &lifecycle.Object{Key: exemption.Key("shop", "open"), Fields: api.Fields{exemption.FieldCovers: api.List(web.String())}}
 	replicates := &lifecycle.Object{Key: web, Fields: api.Fields{"spec.replicates": "true"}}
+	refers := &lifecycle.Object{Key: web, Fields: api.Fields{"spec.containers.app.args": api.List("${secret/db:password}")}}
 
 	for _, tt := range []struct {
 		name    string
@@ -26,6 +27,7 @@ func TestAClusterNeedsTheReleaseOfWhatItUses(t *testing.T) {
 		{"a safer default in force", nil, features.Privacy, "exemption/shop/open"},
 		{"only exempt objects", []*lifecycle.Object{listed}, features.Floor, "one release at a time"},
 		{"an unfinished upgrade", []*lifecycle.Object{{Key: exemption.Upgrade()}}, features.Floor, "one release at a time"},
+		{"a reference in a command", []*lifecycle.Object{listed, refers}, features.Privacy, "app.args of deployment/shop/web"},
 		{"a new field", []*lifecycle.Object{listed, replicates}, features.Retention, "spec.replicates of deployment/shop/web"},
 	} {
 		c := kindtest.NewCluster()
