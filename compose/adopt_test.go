@@ -23,7 +23,7 @@ func TestAdoptedDataIsMountedFromVolumes(t *testing.T) {
 	}
 
 	for path, want := range map[string]string{
-		app + "mounts.html.volume": "html", app + "mounts.html.config": "", app + "mounts.one.config": "one-yaml",
+		app + "mounts.html.volume": "html", app + "mounts.html.secret": "", app + "mounts.one.secret": "compose-one-yaml",
 		app + "mounts.part.volume": "html", app + "mounts.part.subpath": "link", app + "mounts.large.subpath": "large",
 		"spec.volumes.state.type": "directory", "spec.volumes.srv.type": "", `spec.require."node.hostname"`: "m2",
 	} {

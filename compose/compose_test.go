@@ -171,16 +171,6 @@ func TestSpecsBesideTheFilesGetTheDigestsOfTheBuilds(t *testing.T) {
 	}
 }
 
-func TestJobChangesWithItsFiles(t *testing.T) {
-	job := func(comment string) string {
-		p, _ := cluster{}.plan(t, `a: {image: a, restart: "no", volumes: ["./compose.yaml:/f:ro"]}} # `+comment, Options{})
-		return fmt.Sprint(p.Objects[api.Key{Kind: "Job", Namespace: "p", Name: "a"}])
-	}
-	if first := job("1"); first != job("1") || first == job("2") {
-		t.Errorf("the job does not follow its files: %s", first)
-	}
-}
-
 func TestVolumeKeepsItsBackups(t *testing.T) {
 	key := api.Key{Kind: "Volume", Namespace: "p", Name: "data"}
 	c := cluster{key: {"spec.backup.to": `"/srv"`}}

@@ -2,11 +2,10 @@ package compose
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
-	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -22,16 +21,11 @@ func (p *Project) noteConflicts(ctx context.Context, c Cluster) error {
 			continue
 		}
 
-		old, err := get(ctx, c, key) // if there is none, every file is new
+		old, err := revealedSpec(ctx, c, key) // if there is none, every file is new
 		if err != nil {
 			return err
 		}
-
-		changed := "a changed file" // the values of a secret can't be compared here
-		if !secret.Is(key) {
-			changed = changedFiles(old.GetFields(), p.Objects[key])
-		}
-		if changed != "" {
+		if changed := changedFiles(filesIn(key, old), filesIn(key, p.Objects[key])); changed != "" {
 			p.note("%s is writable, so %s does not overwrite a version that a service has written; "+
 				"it is then set aside in the volume, below .starling-incoming", origin, changed)
 		}
@@ -41,13 +35,16 @@ func (p *Project) noteConflicts(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// changedFiles names the first files of a config that are new or differ.
-func changedFiles(before, after api.Fields) string {
-	const group, most = "spec.files", 3
+// changedFiles names the first files that are new or differ.
+func changedFiles(before, after map[string]string) string {
+	const most = 3
 
-	names := slices.DeleteFunc(after.Keys(group), func(name string) bool {
-		return before[api.Child(group, name)] == after[api.Child(group, name)]
-	})
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		if old, existed := before[name]; !existed || old != after[name] {
+			names = append(names, name)
+		}
+	}
 	if len(names) > most {
 		names = append(names[:most], "any other changed file")
 	}

@@ -177,7 +177,7 @@ func TestPlanSaysThatWrittenFilesStay(t *testing.T) {
 
 	for _, tt := range []struct{ mount, first, second, want string }{
 		{"./data:/data", "1", "2", "your db does not overwrite"},
-		{"./data:/data", "\x001", "\x002", "a changed file does not overwrite"},
+		{"./data:/data", "\x001", "\x002", "your db does not overwrite"},
 		{"./data:/data", "1", "1", ""},
 		{"./data:/data:ro", "1", "2", ""},
 	} {
@@ -190,7 +190,8 @@ func TestPlanSaysThatWrittenFilesStay(t *testing.T) {
 }
 
 func TestPlanWarnsOfNewFilesForAnExistingVolume(t *testing.T) {
-	for content, want := range map[string]string{"1": "your db does not overwrite", "\x001": "a changed file does not overwrite"} {
+	const want = "your db does not overwrite"
+	for _, content := range []string{"1", "\x001"} {
 		for _, c := range []cluster{{}, {{Kind: "Volume", Namespace: "p", Name: "data"}: {"spec.type": `"directory"`}}} {
 			p, err := readProject(t, "compose.yaml", "services: {a: {image: a, volumes: [./data:/data]}}", "data/db", content)
 			if err != nil {

@@ -2,7 +2,6 @@ package compose
 
 import (
 	"cmp"
-	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -236,47 +235,6 @@ func (s *service) written(source, name string) (written bool) {
 	return written
 }
 
-// filesLabel holds a hash of the files that a job mounts, so that it runs again when they change.
-const filesLabel = "spec.labels.compose-files"
-
-// mountFiles stores files in a config or secret, and makes it the source of a mount. It returns its key.
-func (s *service) mountFiles(at string, key api.Key, origin string, f files) api.Key {
-	if f.private {
-		key = secret.Key(s.Namespace, key.Name)
-	}
-	if s.job && !secret.Is(key) { // the hash of a secret would help to guess it
-		s.out[filesLabel] = api.Str(config.Version(fmt.Sprintf("%s%q", s.out[filesLabel], f.content)))
-	}
-	archived, attributes := f.needsArchive(key), config.FormatAttributes(f.unusual())
-	if len(attributes) > mostFiles {
-		f.content[config.AttributesFile] = api.List(attributes...)
-	} else if len(attributes) > 0 {
-		s.out[at+"attributes"] = api.List(unique(append(attributes, s.out.Strings(at+"attributes")...))...)
-	}
-	if archived {
-		key = secret.Key(s.Namespace, nameOf(key.Name+"-zip"))
-		packed := config.Pack(f.content, take(&f.executable))
-		if len(packed) > secret.MaxValue {
-			s.refuse("volumes", "%s is larger than %s when compressed; %s", origin, api.FormatBytes(secret.MaxValue/4*3), elsewhere)
-		}
-		f.content, s.out[at+"unpack"] = map[string]string{cmp.Or(f.single, "files"): packed}, "true"
-	}
-	group := "spec.files"
-	if secret.Is(key) {
-		group = secret.Values
-	}
-	if !f.empty() {
-		s.object(key, origin) // it may have only directories and links
-	}
-	for name, content := range f.content {
-		s.object(key, origin)[api.Child(group, name)] = api.Str(content)
-	}
-	s.set(at+strings.ToLower(key.Kind), api.Str(key.Name))
-	s.set(at+"file", api.Str(f.single))
-	s.set(at+"executable", api.List(f.executable...))
-	return key
-}
-
 // mountValue converts one of a service's configs or secrets.
 func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir string, use types.FileReferenceConfig, d types.FileObjectConfig) {
 	key, target := keyOf(s.Namespace, nameOf(use.Source)), cmp.Or(use.Target, use.Source)
@@ -305,7 +263,7 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 				s.note("%s is not set, and so is empty; set it in .env", d.Environment)
 			}
 		}
-		f.content = map[string]string{f.single: strings.Join(s.checkPlain(field, d.Content), "")}
+		f.content = map[string]string{f.single: s.contentOf(field, d.Content)}
 	}
 	if use.Mode != nil && *use.Mode&0o111 != 0 {
 		f.executable = []string{f.single}
@@ -316,6 +274,15 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 	s.mountFiles(s.mount(target, false), key, field, f)
 	d.Name, d.File, d.Environment, d.Content, d.External = "", "", "", "", false
 	s.rest(field, d)
+}
+
+// contentOf returns the text of a config with its stored credentials. A generated one is not known yet.
+func (s *service) contentOf(field, text string) string {
+	text = s.vars.reveal(text)
+	if missing := referredTo(text); len(missing) > 0 {
+		s.refuse(field, "%s is not set, and a file can't get a generated value; set it in .env", missing[0])
+	}
+	return text
 }
 
 // own gives a config or secret the mode and owner that a service asks for.

@@ -19,6 +19,7 @@ import (
 	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -36,7 +37,8 @@ type Options struct {
 	// Beside holds the specs that are applied together with the files. Labels may give way to a Site among them. Their
 	// containers get the digests of the project's builds, in place.
 	Beside []api.Spec
-	// Cluster has the stored variables, and tells where the data of mounted paths is. Optional.
+	// Cluster has the stored variables, and tells where the data of mounted paths is. It is optional, but without it a
+	// changed variable or file makes no new revision of a workload, and so reruns no job.
 	Cluster Store
 	// Ask returns the value of a variable that has none, and no stored one. If it is nil, the variable is empty.
 	Ask func(name string) (string, error)
@@ -223,6 +225,7 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
 		p.unbuilt = append(p.unbuilt, trial.unbuilt...)
+		keys = append(keys, pod.Sources(p.Namespace, p.deployed[name])...)
 		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
 	}
 	return keys

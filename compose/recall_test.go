@@ -86,7 +86,7 @@ func (c cluster) expand(text string) string {
 // logged returns the objects whose values the log has in clear text.
 func (c cluster) logged() string {
 	plain := maps.Clone(c)
-	delete(plain, secret.Key("p", variablesSecret))
+	maps.DeleteFunc(plain, func(key api.Key, _ api.Fields) bool { return secret.Is(key) })
 	return fmt.Sprint(plain)
 }
 

@@ -7,17 +7,17 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 )
 
 // noteRestarts warns of a changed file that several services mount. They all restart at once, which stops software that needs
 // a majority of its members.
 func (p *Project) noteRestarts(ctx context.Context, c Cluster) error {
 	for _, key := range p.Keys() {
-		if key != config.Key(p.Namespace, key.Name) {
+		if !secret.IsMounted(key) {
 			continue
 		}
 		users := p.usersOf(key)
@@ -25,11 +25,11 @@ func (p *Project) noteRestarts(ctx context.Context, c Cluster) error {
 			continue
 		}
 
-		old, err := get(ctx, c, key)
+		old, err := revealedSpec(ctx, c, key)
 		if err != nil {
 			return err
 		}
-		if old != nil && !maps.Equal(api.Fields(old.GetFields()).Sub("spec.files"), p.Objects[key].Sub("spec.files")) {
+		if old != nil && !maps.Equal(filesIn(key, old), filesIn(key, p.Objects[key])) {
 			p.note("%s has changed, so %s restart at the same time, unlike in Docker; to restart one after the other, "+
 				"rename the mounted file or directory, and apply with --without", key, strings.Join(users, ", "))
 		}
@@ -37,7 +37,7 @@ func (p *Project) noteRestarts(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// usersOf returns the names of the workloads that use a config.
+// usersOf returns the names of the workloads that use a config or a secret.
 func (p *Project) usersOf(source api.Key) (names []string) {
 	for key, f := range p.Objects {
 		if len(pod.Effects(f, source, func(string) bool { return true })) > 0 {

@@ -72,7 +72,7 @@ func TestWindowsGivesTheSameObjects(t *testing.T) {
 	}
 
 	f := windows.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].Sub(app + "mounts")
-	if f.String("media.machine") != "/srv/media" || f.String("etc-localtime.machine") != "/etc/localtime" || !f.Has("site.config") {
+	if f.String("media.machine") != "/srv/media" || f.String("etc-localtime.machine") != "/etc/localtime" || !f.Has("site.secret") {
 		t.Errorf("the mounts are %v", f)
 	}
 }

@@ -32,11 +32,13 @@ type store struct {
 	secret api.Fields
 	names  []string
 
-	fetch    func(name string) (*apiv1.RevealResponse, error)
-	revealed map[string]string
-	hidden   map[string]string // see settings
-	shared   map[string]string // see values
-	failed   error
+	fetch     func(name string) (*apiv1.RevealResponse, error)
+	fetchSpec func(api.Key) (api.Fields, error)
+	specs     map[api.Key]api.Fields // see specOf
+	revealed  map[string]string
+	hidden    map[string]string // see settings
+	shared    map[string]string // see values
+	failed    error
 }
 
 // Keys of the stored entries that are no variable's current value. No variable has such a name.
@@ -71,7 +73,19 @@ func readStore(ctx context.Context, c Store, project string) (*store, error) {
 	s.fetch = func(name string) (*apiv1.RevealResponse, error) {
 		return c.Reveal(ctx, &apiv1.RevealRequest{Key: client.KeyTo(key), Name: name})
 	}
+	s.specs = map[api.Key]api.Fields{}
+	s.fetchSpec = func(key api.Key) (api.Fields, error) { return revealedSpec(ctx, c, key) }
 	return s, nil
+}
+
+// specOf returns the [revealedSpec] of another object.
+func (s *store) specOf(key api.Key) api.Fields {
+	spec, done := s.specs[key]
+	if done || s.fetchSpec == nil || s.failed != nil {
+		return spec
+	}
+	s.specs[key], s.failed = s.fetchSpec(key)
+	return s.specs[key]
 }
 
 // lastInventory returns the fields of a project's inventory, or nil. That of a deleted project counts while its secret or a volume

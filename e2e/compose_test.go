@@ -18,7 +18,8 @@ import (
 // A Compose file runs: services find each other at undeclared ports, get their files and passwords, and are pruned.
 func TestComposeFile(t *testing.T) {
 	c, dir := need(t), t.TempDir()
-	c.remove(t, "volume/cafe/own-txt", "volume/cafe/own-db", "secret/cafe/variables", "secret/cafe/site-zip", "secret/cafe/own-db-zip")
+	c.remove(t, "volume/cafe/own-txt", "volume/cafe/own-db", "secret/cafe/variables", "secret/cafe/compose-site-zip",
+		"secret/cafe/compose-own-db-zip", "secret/cafe/compose-own-txt", "secret/cafe/compose-conf-zip")
 	write := func(name, content string) string {
 		name = filepath.Join(dir, name)
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), 0o644)); err != nil {

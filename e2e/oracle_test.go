@@ -61,7 +61,10 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	check(t, testimage.Compile(t.Context(), "..", "./e2e/testdata/witness", witness))
 	d, image, file, listed := dockertest.Start(t), witnessImage(t, witness), oracleProject(t), listedDifferences(t)
 
-	c.remove(t, "secret/oracle/token", "secret/oracle/many-zip")
+	c.remove(t, "secret/oracle/token")
+	for _, mounted := range []string{"tree-zip", "written-zip", "many-zip", "key", "store"} {
+		c.remove(t, "secret/oracle/compose-"+mounted)
+	}
 	for _, volume := range []string{"written", "store", "empty", "missing", "of-root", "of-user", "new"} {
 		c.remove(t, "volume/oracle/"+volume)
 	}

@@ -7,17 +7,22 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/secret"
 )
 
 // New values of configs are on trial like a new revision. Otherwise each pod that restarts or moves would get
-// values that are known to fail. Secrets never go back, since an old password may have been revoked.
+// values that are known to fail. So are the files of a Compose project. Other secrets never go back, since an old password may have
+// been revoked.
 
 // maxPins limits the bytes of pins in the status.
 const maxPins = 8 << 10
 
 func fitsStatus(pins []string) bool { return len(api.List(pins...)) <= maxPins }
 
-func ofConfig(pin string) bool { return strings.HasPrefix(pin, "config/") }
+// ofConfig reports whether a pin or a source belongs to a config, or to a secret that goes back like one.
+func ofConfig(pin string) bool {
+	return strings.HasPrefix(pin, "config/") || strings.HasPrefix(pin, "secret/"+secret.MountedPrefix)
+}
 
 // configPins returns those of some pins that belong to configs, or nil if there are too many.
 func configPins(pins []string) []string {

@@ -57,7 +57,8 @@ func wayBack(s state, t *templates, trial trial) (back hash, message string) {
 		return back, message
 	}
 
-	secrets := slices.DeleteFunc(pins, ofConfig)
-	spec[pod.FieldPins] = api.List(slices.Concat(trial.PassedPins, secrets)...) // configs sort before secrets
+	pins = slices.Concat(trial.PassedPins, slices.DeleteFunc(pins, ofConfig))
+	slices.Sort(pins)
+	spec[pod.FieldPins] = api.List(pins...)
 	return t.add(spec, revision), message + " with the earlier values of " + strings.Join(changed, ", ")
 }

@@ -19,8 +19,8 @@ import (
 )
 
 // Restore returns the change that gives a project the specs of a revision, which is named by its number or its change set. Without a
-// name, that is the [previous] one, unless the newest is a rollback itself. Secrets and volumes stay, and so do the jobs that have
-// migrated them. Deleted ones come back as they were last, while their data is kept.
+// name, that is the [previous] one, unless the newest is a rollback itself. Credentials and volumes stay, and so do the jobs that
+// have migrated them. Deleted ones come back as they were last, while their data is kept.
 func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	revisions := Revisions(c, namespace)
 	outcomes := Outcomes(c, revisions)
@@ -192,6 +192,9 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.warn("%s is newer, and stays, since it is in the namespace default", key)
 	case admit.Sealed(key) && !exists:
 		r.warn("%s was deleted, and its values are erased; set them again", key)
+	case secret.IsMounted(key):
+		edit.Undo = true
+		r.Edits = append(r.Edits, edit)
 	case secret.IsVariables(key):
 		r.nameCredentials(edit, seen.Object.Fields)
 	case admit.Sealed(key) && edit.Restores > 0:
