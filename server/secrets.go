@@ -54,7 +54,7 @@ func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretReques
 	return out, nil
 }
 
-// Reveal returns the current value of a secret, and logs who asked.
+// Reveal returns the current value of a secret with a name, or that of any revision with a reference. It logs who asked.
 func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.RevealResponse, error) {
 	key := wire.KeyOf(req.GetKey())
 	who, _ := s.authors.Of(ctx, req.GetAuthor()) // a malformed name only leaves the line in the log without one
@@ -68,6 +68,9 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 
 	refs, err := s.cfg.Vault.Refs(ctx, key)
 	ref, ok := refs.Current[req.GetName()]
+	if !ok {
+		ref, ok = req.GetName(), slices.Contains(refs.Kept, req.GetName())
+	}
 	if !ok {
 		_, missing := s.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name})
 		noValue := api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())

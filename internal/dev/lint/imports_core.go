@@ -14,6 +14,7 @@ func userRules() []Rule {
 		}},
 		{Of: "client/secrets", Own: []string{
 			"api", "api/v1", "client", "internal/spec/envfile", "kinds/secret", "internal/spec/routing", "internal/spec/textfile",
+			"kinds/config",
 		}},
 		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "internal/data/preflight", "kinds/volume"}},
 		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "kinds/..."}},

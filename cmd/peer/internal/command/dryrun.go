@@ -49,6 +49,9 @@ func (c *Parts) DryRun() bool { return bool(c.dryRun) }
 // Plan prints the plan of a change set, as text or in an output format.
 func (c *Parts) Plan(ctx context.Context, req *apiv1.ApplyRequest, output string) (*apiv1.PlanResponse, error) {
 	plan, err := preflight.Plan(ctx, c.Conn.Peer(), req)
+	if err == nil {
+		err = c.revealPlan(ctx, req, plan)
+	}
 	if err != nil {
 		return nil, err
 	}

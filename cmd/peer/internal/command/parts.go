@@ -29,6 +29,7 @@ type Parts struct {
 	Complete *Completer
 
 	dryRun  dryRun
+	reveal  bool
 	consent consent
 }
 

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/secrets"
 )
 
 // Program is the part of the command line that the dashboard uses.
@@ -73,6 +74,7 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	calls.Handle("POST /api/status", call(peer.Status))
 	calls.Handle("POST /api/why", call(peer.Why))
 	calls.Handle("POST /api/history", call(peer.History))
+	calls.Handle("POST /api/reveal", call(s.reveal))
 	calls.Handle("POST /api/can", call(peer.Can))
 	calls.Handle("POST /api/get", call(peer.Get))
 	calls.Handle("POST /api/volumes", call(peer.Volumes))
@@ -91,6 +93,13 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	all.Handle("/api/", private(s.token, calls))
 	all.Handle("/", assets())
 	return local(all)
+}
+
+// reveal returns the differences of an object with the values of its secrets.
+func (s *Server) reveal(ctx context.Context, in *apiv1.ObjectPlan) (*apiv1.ObjectPlan, error) {
+	r := secrets.Revealer{Peer: s.cfg.Peer, Author: s.cfg.Author}
+	diff, err := r.Diff(ctx, client.KeyOf(in.GetKey()), in.GetDiff())
+	return &apiv1.ObjectPlan{Diff: diff}, err
 }
 
 // session tells a page who the user is.

@@ -42,6 +42,7 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 		Args:              command.ObjectArgs(0, 1),
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			diff = diff || c.Reveals()
 			if diff && audit {
 				return api.Errorf(api.Invalid, "--audit shows no fields; leave out --diff, or use it without --audit")
 			}
@@ -68,6 +69,10 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 				got.Entries = ofProject(got.GetEntries(), key.GetNamespace(), len(authors.By) > 0)
 			}
 
+			if err := c.RevealHistory(cmd.Context(), got); err != nil {
+				return err
+			}
+
 			switch {
 			case !audit:
 				return c.Term.Show(got, output, c.Term.Style().History(got.GetEntries(), diff))
@@ -81,6 +86,7 @@ func HistoryCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 1h, or since a time as in 2006-01-02T15:04:05Z")
 	cmd.Flags().BoolVar(&diff, "diff", false, "show the changed fields")
 	cmd.Flags().BoolVar(&audit, "audit", false, "list the audit trail: people's changes, exec, cp, forward and reveal, with their origin")
+	c.AddRevealFlag(cmd)
 	c.Term.TableFlag(cmd, &output)
 	return cmd
 }
@@ -91,6 +97,9 @@ func showRevisions(ctx context.Context, c *command.Parts, project string, req *a
 	}
 	req.Key = &apiv1.Key{Namespace: project}
 	got, err := c.Revisions(ctx, req)
+	if err == nil {
+		err = c.RevealHistory(ctx, got)
+	}
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ func PlanCommand(c *command.Parts) *cobra.Command {
 	from.flags(cmd)
 	command.Tolerate(cmd, "dry-run", "")
 	snapshotFlag(cmd)
+	c.AddRevealFlag(cmd)
 	cmd.Flags().StringSliceVar(&lose, "lose", nil, "instead of files: the `MACHINES` or zones that die together, or any for each in turn")
 	c.Term.TableFlag(cmd, &output)
 	return cmd

@@ -33,7 +33,8 @@ function reversalOf(key, existed, later) {
   if (!existed && !exists) return undefined;
   if (!existed) return { key, verb: holdsData || key.namespace === "default" ? "Keep" : "Delete", diff: [] };
   if (!exists) return { key, verb: "Restore", diff: [] };
-  if (holdsData) return { key, verb: "Keep", diff: [] };
+  const hasFiles = key.kind === "Secret" && key.name.startsWith("compose-");
+  if (holdsData && !hasFiles) return { key, verb: "Keep", diff: [] };
   if (later.some((change) => change.deletes)) return { key, verb: "Restore", diff: [] }; // the diffs are those of two objects
 
   const diff = reversedDiff(later);

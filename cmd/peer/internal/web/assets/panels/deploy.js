@@ -58,7 +58,7 @@ export function ComposeForm({ project, onApplied }) {
     <${Field} label="Project" wide placeholder=${suggested} ...${bind("project")}
       hint="Such as shop, unless the file has a name. A project that exists is updated, so give each file its own." />
     <${Field} label="compose.yaml" rows=${13} wrap="off" required ...${bind("text")} />
-    <${Field} label=".env" rows=${4} wrap="off" ...${bind("env")} hint="Passwords go into a secret. Missing ones are generated." />
+    <${Field} label=".env" rows=${4} wrap="off" ...${bind("env")} hint="Its values go into a secret. Missing passwords are generated." />
     <details class="wide">
       <summary>Options: --without, --profile, --prune</summary>
       <div class="fields">

@@ -32,7 +32,7 @@ function Revision({ entry, target, restorable }) {
       <span class="muted end">${authorOf(entry)} · <${Time} ms=${entry.timeMs} /></span>
       ${restorable && html`<${CommandButton} command=${command}>Roll back to this<//>`}
     </p>
-    <${Diff} of=${entry.diff} />
+    <${Diff} of=${entry.diff} target=${target} />
   </article>`;
 }
 

@@ -43,7 +43,7 @@ function Effects({ effects }) {
 
   return html`<div class="plans">
     ${effects.map(({ key, verb, diff }) => html`<div>
-      <p><span class="${verbTones[verb]} ink">${verb}</span> <b>${keyText(key)}</b></p><${Diff} of=${diff} />
+      <p><span class="${verbTones[verb]} ink">${verb}</span> <b>${keyText(key)}</b></p><${Diff} of=${diff} target=${key} />
     </div>`)}
     ${effects.length === 0 && html`<p class="muted">No spec differs from that revision.</p>`}
     ${restoresData && html`<p class="caution">The data of a secret or a volume comes back only within 24 hours of its deletion.</p>`}
@@ -65,7 +65,7 @@ function WayBack({ project, target }) {
   const command = {
     title: `Roll back ${project} to revision ${target.number}`,
     args: ["rollback", `project/${project}`, "--to", target.changeSet], // numbers can shift after a partition
-    effect: "Its specs, images and configs become a new revision, so you can undo this too. Secrets and data stay.",
+    effect: "Its specs, images, variables and files become a new revision, so you can undo this too. Credentials and data stay.",
     preview: html`<${Preview} project=${project} changeSet=${target.changeSet} />`,
   };
   return html`<${CommandButton} command=${command}>Roll back to this<//>`;
@@ -77,7 +77,7 @@ function Change({ of, open }) {
   const name = html`${keyText(of.key)} <span class="muted">${verb}</span>`;
   return html`<details class="planned" open=${open && verb === "changed"}>
     <summary>${name}</summary>
-    <${Diff} of=${of.diff} />
+    <${Diff} of=${of.diff} target=${of.key} />
     <p class="more"><${Link} to=${of.key} tab="history">Its own history<//></p>
   </details>`;
 }

@@ -1,4 +1,4 @@
-// The values of secrets. The page never gets one, and holds a new one only in the dialog of its command.
+// The values of secrets. This panel never gets one, and holds a new one only in the dialog of its command.
 import { useState } from "preact/hooks";
 import { html } from "../core/html.js";
 import { keyText, members } from "../core/keys.js";

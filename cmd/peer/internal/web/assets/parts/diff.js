@@ -1,4 +1,12 @@
+import { useState } from "preact/hooks";
+import { useAnswer } from "../core/answer.js";
 import { html } from "../core/html.js";
+import { Failed } from "./notes.js";
+
+/** @import { FieldDiff, Key } from "../core/types.js" */
+
+/** Matches the handle of a secret value, and a reference to a versioned variable. */
+const hidden = /^"sealed-[0-9a-f]{32}"$|\$\{secret\/variables:[^.}][^}]*@[0-9a-f]+\}/;
 
 /**
  * Returns the lines of a field's value. A text with several lines is shown as such, and the handle of a secret value is not shown.
@@ -13,7 +21,7 @@ function linesOf(json) {
 
 /**
  * Returns the old and the new lines, from the first to the last that differ.
- * @param {import("../core/types.js").FieldDiff} diff
+ * @param {FieldDiff} diff
  */
 function changedLines(diff) {
   const [before, after] = [linesOf(diff.old), linesOf(diff.new)];
@@ -23,8 +31,8 @@ function changedLines(diff) {
   return [before, after];
 }
 
-/** @param {{of: import("../core/types.js").FieldDiff[]}} props */
-export const Diff = ({ of }) => of.length > 0 && html`<div class="diff">
+/** @param {{of: FieldDiff[]}} props */
+const Lines = ({ of }) => of.length > 0 && html`<div class="diff">
   ${of.map((diff) => {
     const [before, after] = changedLines(diff);
     return html`<div>
@@ -33,3 +41,17 @@ export const Diff = ({ of }) => of.length > 0 && html`<div class="diff">
     </div>`;
   })}
 </div>`;
+
+/**
+ * Shows the changed fields of an object. It asks for the values of secrets only after a click.
+ * @param {{of: FieldDiff[], target: Key}} props
+ */
+export function Diff({ of, target }) {
+  const [reveals, setReveals] = useState(false);
+  const revealed = useAnswer("reveal", reveals ? { key: target, diff: of } : undefined);
+  const hasHidden = of.some((diff) => hidden.test(diff.old) || hidden.test(diff.new));
+
+  return html`<${Lines} of=${revealed.value?.diff ?? of} />
+    ${hasHidden && html`<button class="quiet" onClick=${() => setReveals(!reveals)}>${reveals ? "Hide" : "Reveal"} values</button>`}
+    <${Failed} failure=${revealed.failure} />`;
+}

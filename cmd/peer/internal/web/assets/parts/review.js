@@ -30,7 +30,7 @@ function Planned({ plan, brief }) {
 
   return html`<details class="planned" open=${!folded}>
     <summary><span class="${tone} ink">${verb}</span> <b>${keyText(plan.key)}</b></summary>
-    <${Diff} of=${plan.diff} />
+    <${Diff} of=${plan.diff} target=${plan.key} />
     <ul>
       ${steps.map((s) => html`<li>
         ${capital(s.action)} <b>${s.step}</b>${s.machine && ` on ${s.machine}`}
