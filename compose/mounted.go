@@ -120,7 +120,7 @@ func revealedSpec(ctx context.Context, c Cluster, key api.Key) (api.Fields, erro
 	}
 	for _, name := range spec.Keys(secret.Values) {
 		got, err := vault.Reveal(ctx, &apiv1.RevealRequest{Key: client.KeyTo(key), Name: name})
-		if client.Is(err, api.Forbidden) || client.Is(err, api.ValueUnavailable) {
+		if isWithheld(err) || client.Is(err, api.ValueUnavailable) {
 			return nil, nil
 		}
 		if err != nil {

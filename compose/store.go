@@ -123,6 +123,11 @@ func lastOf(ctx context.Context, c Cluster, key api.Key) (*apiv1.Object, error) 
 	return nil, err
 }
 
+// isWithheld reports whether the caller may not reveal a value, or asks a member that lacks it.
+func isWithheld(err error) bool {
+	return client.Is(err, api.Forbidden) || client.Is(err, api.Unauthorized)
+}
+
 // reveal returns a value of the secret. It finds none for a person who lacks the right, and so can't apply the project either.
 // The audit trail records each, so it is called only if a reference won't do.
 func (s *store) reveal(name string) (string, bool) {
@@ -132,7 +137,7 @@ func (s *store) reveal(name string) (string, bool) {
 	}
 
 	got, err := s.fetch(name)
-	if client.Is(err, api.Forbidden) {
+	if isWithheld(err) {
 		return "", false
 	}
 	if err != nil {

@@ -71,6 +71,21 @@ func TestAConfigOfSomeoneElseUndoesNoDeploy(t *testing.T) {
 	f.wantObstacle("someone has changed config/app")
 }
 
+func TestAnAppWhoseValuesStayIsNoPartOfATrial(t *testing.T) {
+	specs := func(values string) string {
+		return withoutJobs(built(0), "", `env: {LEVEL: "${config/app:level}"},`) + "\n---\n{kind: Config, name: app, spec: {values: {" + values + "}}}"
+	}
+	f := newFollowing(t, specs("level: info"))
+	f.runRounds(2)
+	f.broken, f.brokenIn = 0, "worker"
+	f.patch("worker", "lifecycle.target", api.TargetStopped)
+	f.runRounds(2)
+	f.patch("worker", "lifecycle.target", api.TargetReady)
+	f.ship(f.leader(), specs("level: info, other: new"))
+	f.runRounds(5)
+	f.wantOutcomes(project.Applied, project.Works)
+}
+
 func TestAConcurrentEditIsNotUndone(t *testing.T) {
 	f := followingOn(t, 3, withoutJobs(built(0), "", ""))
 	f.runRounds(2)

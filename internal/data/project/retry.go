@@ -77,7 +77,7 @@ func sameWorkloads(c *peer.Core, revisions []Revision, set string) (indexes []in
 func (r Revision) affected(c *peer.Core) (keys []api.Key) {
 	for _, p := range r.Parts {
 		if p.changesSpec() {
-			keys = append(keys, rollback.Affected(c, p.Key)...)
+			keys = append(keys, rollback.Affected(c, p.Key, p.changes)...)
 		}
 	}
 	return keys

@@ -123,6 +123,11 @@ func Of(keys []api.Key) (only string) {
 
 func (p Part) changesSpec() bool { return p.IsRev || p.Deletes }
 
+// changes reports whether the change concerns a field.
+func (p Part) changes(path string) bool {
+	return p.Deletes || slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return op.Path == path })
+}
+
 func (p Part) creates() bool { return len(p.Parents) == 0 }
 
 // isUpdate reports whether the change sets the images that follow tags, and no other field of the spec.

@@ -32,7 +32,7 @@ func (r Revision) workloads(c *peer.Core) (list []workload) {
 	own, since := map[api.Key]Part{}, r.stamp()
 	var keys []api.Key
 	for _, p := range r.Parts {
-		own[p.Key], keys = p, append(keys, rollback.Affected(c, p.Key)...)
+		own[p.Key], keys = p, append(keys, rollback.Affected(c, p.Key, p.changes)...)
 		since = min(since, p.Stamp)
 	}
 	slices.SortFunc(keys, api.Key.Compare)

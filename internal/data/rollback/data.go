@@ -101,7 +101,11 @@ func (p Point) specs(c *peer.Core) (r Restore, revised []api.Key, fault *api.Err
 			r.Warnings = append(r.Warnings, pinImages(c, edit)...)
 			r.Specs = append(r.Specs, edit)
 		}
-		r.Halted = append(r.Halted, Affected(c, key)...)
+		changes := func(path string) bool {
+			now, exists := c.Cluster(nil).Object(key)
+			return !exists || now.Fields[path] != edit.Fields[path]
+		}
+		r.Halted = append(r.Halted, Affected(c, key, changes)...)
 	}
 
 	slices.SortFunc(r.Halted, api.Key.Compare)

@@ -69,7 +69,10 @@ func VolumesOf(c *peer.Core, p peer.ObjectPlan) (list []volume.State) {
 		}
 	}
 
-	workloads := WithDependencies(c, slices.Concat(Affected(c, p.Outcome.Key), required(c, after)))
+	changes := func(path string) bool {
+		return p.Outcome.Result == "deleted" || slices.ContainsFunc(p.Diff, func(d api.FieldDiff) bool { return d.Path == path })
+	}
+	workloads := WithDependencies(c, slices.Concat(Affected(c, p.Outcome.Key, changes), required(c, after)))
 	mounted := pod.Volumes(p.Outcome.Key, after)
 	for _, o := range c.Objects(volumeKind) {
 		_, certain := users(c, o.Key)
@@ -82,8 +85,9 @@ func VolumesOf(c *peer.Core, p peer.ObjectPlan) (list []volume.State) {
 	return list
 }
 
-// Affected returns the workloads that a change of an object changes: itself, or those that use its values.
-func Affected(c *peer.Core, key api.Key) (list []api.Key) {
+// Affected returns the workloads that a change of an object changes: itself, or those that use its changed values. changes
+// reports whether it concerns a field.
+func Affected(c *peer.Core, key api.Key, changes func(path string) bool) (list []api.Key) {
 	if IsWorkload(key) {
 		return []api.Key{key}
 	}
@@ -92,12 +96,15 @@ func Affected(c *peer.Core, key api.Key) (list []api.Key) {
 	}
 
 	cluster := c.Cluster(nil)
+	changed := func(name string) bool {
+		return changes(api.Child("spec.values", name)) || changes(api.Child("spec.files", name))
+	}
 	for _, other := range c.Keys() {
 		if other.Namespace != key.Namespace || !IsWorkload(other) {
 			continue
 		}
 		o, ok := cluster.Object(other)
-		if ok && !o.Deleted && len(pod.Effects(o.Fields, key, func(string) bool { return true })) > 0 {
+		if ok && !o.Deleted && len(pod.Effects(o.Fields, key, changed)) > 0 {
 			list = append(list, workloadOf(c, o))
 		}
 	}
