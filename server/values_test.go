@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -53,6 +54,23 @@ func TestAValueThatLeavesItsFileLeavesTheSecret(t *testing.T) {
 		t.Errorf("the second apply: %v", again)
 	}
 	m.wantStaff(m.applyAs(secret.AllValues, "values: {dan: d}"), "dan", "loses ada, carol, early, eve")
+}
+
+func TestManyUnusedVersionsOfVariablesLeaveTheSecret(t *testing.T) {
+	m := newMachine(t)
+	var many []string
+	for i := range 201 {
+		many = append(many, fmt.Sprintf("A@%d: x", i))
+	}
+	m.admin.write(m.request(object("Secret shop/variables", "values: {PASSWORD: p, "+strings.Join(many, ", ")+"}"),
+		workload("Pod shop/web", "env: {A: '${secret/variables:A@7}'}")))
+	m.admin.write(m.request(object("Secret shop/variables", "values: {B@1: y}")))
+
+	got, err := m.admin.Get(t.Context(), &apiv1.GetRequest{Kind: "Secret", Namespace: "shop", Name: secret.Variables})
+	must(t, err)
+	if has := api.Fields(got.GetObjects()[0].GetFields()).Keys(secret.Values); !slices.Equal(has, []string{"A@7", "B@1", "PASSWORD"}) {
+		t.Errorf("the secret has %v, want the credential, the new version and the one in use", has)
+	}
 }
 
 func TestAUserWhoLeavesAnHtpasswdFileLeavesTheSecret(t *testing.T) {

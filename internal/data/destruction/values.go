@@ -28,6 +28,7 @@ func (r Request) FollowFiles(c *peer.Core) (edits []peer.Edit, notes []string) {
 			}
 
 			notes = append(notes, s.removeValues(c, r.Edits)...)
+			s.removeVersions(c, r.Edits)
 			s.recordSources(c)
 			e = s.Edit
 		}
@@ -88,23 +89,27 @@ func whyNeeded(c *peer.Core, edits []peer.Edit, key api.Key, name string) string
 		return "backups can't be read without it"
 	}
 
+	isNamed := func(use pod.SecretUse) bool { return use.Secret == key && use.Name == name }
+	for _, spec := range specsAround(c, edits, key.Namespace) {
+		if slices.ContainsFunc(pod.SecretUses(spec.Key.Namespace, spec.Fields), isNamed) {
+			return spec.Key.String() + " still names it; a later apply removes it"
+		}
+	}
+	return ""
+}
+
+// specsAround returns some edits, and the specs that a namespace has before them.
+func specsAround(c *peer.Core, edits []peer.Edit, namespace string) []peer.Edit {
 	specs := slices.Clone(edits)
 	for _, other := range c.Keys() {
-		if other.Namespace != key.Namespace {
+		if other.Namespace != namespace {
 			continue
 		}
 		if o, exists := c.Cluster(nil).Object(other); exists && !o.Deleted {
 			specs = append(specs, peer.Edit{Key: other, Fields: o.Fields})
 		}
 	}
-
-	isNamed := func(use pod.SecretUse) bool { return use.Secret == key && use.Name == name }
-	for _, spec := range specs {
-		if slices.ContainsFunc(pod.SecretUses(spec.Key.Namespace, spec.Fields), isNamed) {
-			return spec.Key.String() + " still names it; a later apply removes it"
-		}
-	}
-	return ""
+	return specs
 }
 
 // recordSources gives each value the source that has set it last. Older peers can't store one.
