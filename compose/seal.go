@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -167,17 +168,11 @@ func (s *service) sealWords(setting string, words []string) []string {
 // generateMissing has the peer generate the values to which the specs refer, and that are neither given nor stored.
 func (p *conversion) generateMissing() {
 	for _, key := range p.Keys() {
-		if !isWorkload(key) {
-			continue
-		}
-		for _, text := range p.Objects[key] {
-			for _, name := range referredTo(text) {
-				if secret.NamesCredential(name) && !p.newValues().Has(api.Child(secret.Values, name)) {
-					p.store(name, "")
-				}
+		for _, use := range pod.SecretUses(p.Namespace, p.Objects[key]) {
+			isCredential := secret.IsVariables(use.Secret) && use.Name != "" && secret.NamesCredential(use.Name)
+			if isCredential && !p.newValues().Has(api.Child(secret.Values, use.Name)) {
+				p.store(use.Name, "")
 			}
 		}
 	}
 }
-
-func isWorkload(key api.Key) bool { return key.Kind == "Deployment" || key.Kind == "Job" }

@@ -73,7 +73,8 @@ func TestAConfigOfSomeoneElseUndoesNoDeploy(t *testing.T) {
 
 func TestAnAppWhoseValuesStayIsNoPartOfATrial(t *testing.T) {
 	specs := func(values string) string {
-		return withoutJobs(built(0), "", `env: {LEVEL: "${config/app:level}"},`) + "\n---\n{kind: Config, name: app, spec: {values: {" + values + "}}}"
+		const uses = `env: {LEVEL: "${config/app:level}"},`
+		return withoutJobs(built(0), "", uses) + "\n---\n{kind: Config, name: app, spec: {values: {" + values + "}}}"
 	}
 	f := newFollowing(t, specs("level: info"))
 	f.runRounds(2)

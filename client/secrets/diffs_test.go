@@ -25,6 +25,7 @@ func (v storedValues) Reveal(_ context.Context, r *apiv1.RevealRequest) (*apiv1.
 
 func TestDifferencesBecomeReadable(t *testing.T) {
 	variables, web := secret.Key("shop", secret.Variables), api.Key{Kind: "Deployment", Namespace: "shop", Name: "web"}
+	conf := secret.Key("shop", "compose-conf-zip")
 	r := Revealer{
 		Peer: storedValues{
 			"LEVEL@1": `say "a"`, "sealed-1": "old",
@@ -44,7 +45,7 @@ func TestDifferencesBecomeReadable(t *testing.T) {
 		{web, "env.A", "${secret/variables:GONE@1}", "1", `env.A "${secret/variables:GONE@1}" "1"`},
 		{variables, "spec.values.WORD", "sealed-1", "sealed-2", `spec.values.WORD "old" "new"`},
 		{variables, api.Child(secret.Values, secret.Settings), "sealed-1", "sealed-2", ""},
-		{secret.Key("shop", "compose-conf-zip"), "spec.values.files", "sealed-a", "sealed-b", api.Child("spec.values.files", "sub/b") + ` "1" "2"`},
+		{conf, "spec.values.files", "sealed-a", "sealed-b", api.Child("spec.values.files", "sub/b") + ` "1" "2"`},
 	} {
 		diff, err := r.Diff(t.Context(), tt.key, []*apiv1.FieldDiff{{Path: tt.path, Old: api.Str(tt.old), New: api.Str(tt.new)}})
 		var lines []string

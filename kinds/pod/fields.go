@@ -24,7 +24,8 @@ var podFields = []api.Field{
 		Doc: "A sidecar starts first and stops last, and ends when the containers without a role have ended. Other containers start only while its startup and readiness probes pass. " +
 			"Init containers run next, in the order of their names, and each must succeed. One runs again when it changes, when the pod moves, after a power cut, and after `peer restart`."},
 	{Path: "spec.containers.*.command", Type: api.TypeStrings,
-		Doc: "Replaces the image's entrypoint. Its words may have references, like env. Every user of the machine can list them with their values."},
+		Doc: "Replaces the image's entrypoint. Its words may have references, like env. Every user of the machine can list " +
+			"them with their values."},
 	{Path: "spec.containers.*.args", Type: api.TypeStrings,
 		Doc: "Replaces the image's default arguments. They may have references, like command."},
 	{Path: "spec.containers.*.env.*", Type: api.TypeString,
@@ -82,7 +83,8 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.probes.*.grpc", Type: api.TypePort,
 		Doc: "Calls the gRPC health service (grpc.health.v1) at this port of the pod. SERVING is a success."},
 	{Path: "spec.containers.*.probes.*.exec", Type: api.TypeStrings,
-		Doc: "Runs this command in the container. Exit code 0 is a success. Its words may have references; a change of those restarts the container."},
+		Doc: "Runs this command in the container. Exit code 0 is a success. Its words may have references; a change of those " +
+			"restarts the container."},
 	{Path: "spec.containers.*.probes.*.fromImage", Type: api.TypeString, Enum: []string{ImageCheck, ImageCommand},
 		Doc: "Runs the image's HEALTHCHECK, and passes if there is none. With check, the image also sets period, timeout and failures. With command, it doesn't."},
 	{Path: "spec.containers.*.probes.*.period", Type: api.TypeDuration, Default: `"10s"`,
