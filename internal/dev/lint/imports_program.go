@@ -141,7 +141,7 @@ func programRules() []Rule {
 		}},
 		{Of: "cmd/...", Libraries: []string{everything}, Own: []string{everything}},
 		{Of: "cmd/peer/internal/web", Libraries: slices.Concat(wire, []string{"github.com/coder/websocket"}), Own: []string{
-			"api", "api/v1", "client",
+			"api", "api/v1", "client", "client/secrets",
 		}},
 		{Of: "upgrade", Libraries: slices.Concat(wire, []string{"aead.dev/minisign"}), Own: []string{
 			"api", "api/v1/...", "client", "host", "release",
