@@ -42,3 +42,16 @@ func TestConfigsGoBackAndSecretsDoNot(t *testing.T) {
 		t.Errorf("the pods get %q, want %q; the message is %q", got, want, message)
 	}
 }
+
+func TestTheMountedFilesOfAProjectGoBackLikeConfigs(t *testing.T) {
+	s := rollingOut("v3")
+	s.Revisions.Pins = codec.Some([]string{"secret/a:b@2", "secret/compose-conf:files@2"})
+	templates := templatesOf(s)
+
+	passed := configPins([]string{"secret/a:b@1", "secret/compose-conf:files@1"})
+	back, _ := wayBack(s, templates, trial{ValuesOnly: true, PassedPins: passed})
+	got, want := fields.PodSpecParent(templates.get(back).Spec).Pins(), []string{"secret/a:b@2", "secret/compose-conf:files@1"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the pods get %q, want %q", got, want)
+	}
+}
