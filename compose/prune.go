@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,7 +32,8 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 
 // Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
 // the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
-// service that has joined the pod of another, or has changed between job and deployment, and a site whose labels are left out.
+// service that has joined the pod of another, or has changed between job and deployment, a site whose labels are left out,
+// and the sites and Allows that have left the files which it has read.
 // Images that were not built stay as deployed, and volumes keep their settings.
 // It fails if sites depend on a PROXY_PROJECT that is not set, or if a site would bypass a guard in another project's labels.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
@@ -53,43 +55,14 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		return nil, err
 	}
 
-	var lines []string
-	for _, key := range slices.DeleteFunc(p.Keys(), holdsData) {
-		lines = append(lines, key.Kind+"/"+key.Name)
+	sources := inputsOf(old.GetFields())
+	p.recordInputs(sources)
+	lines, gone, err := p.settle(ctx, c, applied, sources, prune)
+	if err != nil {
+		return nil, err
 	}
-	for _, line := range applied {
-		key := api.Key{Namespace: p.Namespace}
-		key.Kind, key.Name, _ = strings.Cut(line, "/")
-		if p.Objects[key] != nil {
-			continue
-		}
-		switch o, err := get(ctx, c, key); {
-		case err != nil:
-			return nil, err
-		case o == nil:
-		case p.superseded[key] != api.Key{}: // it would run twice, on the same data
-			gone, lines = append(gone, key), append(lines, line)
-			p.noteSuperseded(key, o.GetFields())
-		case p.Objects[otherWorkload(key)] != nil:
-			gone, lines = append(gone, key), append(lines, line)
-			p.note("%s is deleted, since its service now runs as %s", key, otherWorkload(key))
-		case hasConvertedRoute(o.GetFields(), p.labelled[key]): // it may publish a route that is now restricted
-			gone, lines = append(gone, key), append(lines, line)
-			p.note("%s is deleted, since the routes of its host are left out", key)
-		case slices.Contains(p.dormant, key):
-			lines = append(lines, line)
-			p.note("%s is not selected, and stays as it is", key)
-		case prune:
-			gone, lines = append(gone, key), append(lines, line) // a rollback may bring it back
-		case p.labelled[key] != nil:
-			lines = append(lines, line)
-			p.note("%s still serves its host, since a person may have written it; --prune deletes it", key)
-		default:
-			lines = append(lines, line)
-			p.note("%s is no longer in the files; --prune deletes it", key)
-		}
-	}
-	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
+	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(lines, " "))}
+	sources.addTo(p.Objects[own], lines)
 	p.memory.addTo(p.Objects[own])
 	if shared != "" {
 		p.Objects[own][inventoryProxy] = api.Str(shared)
@@ -102,6 +75,77 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	return gone, cmp.Or(p.keepImages(ctx, c), p.keepJobs(ctx, c), p.keepVolumes(ctx, c),
 		p.noteRestarts(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
+}
+
+func lineOf(key api.Key) string { return key.Kind + "/" + key.Name }
+
+// settle decides about the applied objects that have left the files. It returns the new lines of the inventory, and the objects to
+// delete. These keep their lines, since a rollback may bring them back.
+func (p *Project) settle(
+	ctx context.Context, c Cluster, applied []string, sources inputs, prune bool,
+) (lines []string, gone []api.Key, err error) {
+	for _, key := range slices.DeleteFunc(p.Keys(), holdsData) {
+		lines = append(lines, lineOf(key))
+	}
+
+	w := withdrawal{Project: p, inputs: sources, staying: map[api.Key]api.Fields{}}
+	for _, line := range applied {
+		key := api.Key{Namespace: p.Namespace}
+		key.Kind, key.Name, _ = strings.Cut(line, "/")
+		if p.Objects[key] != nil {
+			continue
+		}
+		o, err := get(ctx, c, key)
+		if err != nil {
+			return nil, nil, err
+		}
+		if o == nil {
+			continue
+		}
+
+		lines = append(lines, line)
+		if p.isReplaced(key, o.GetFields()) || (prune && !slices.Contains(p.dormant, key)) {
+			w.gone = append(w.gone, key)
+		} else {
+			w.staying[key] = o.GetFields()
+		}
+	}
+	if err := w.withdraw(ctx, c); err != nil {
+		return nil, nil, err
+	}
+
+	for _, key := range slices.SortedFunc(maps.Keys(w.staying), api.Key.Compare) {
+		p.noteStaying(key)
+	}
+	return unique(lines), w.gone, nil
+}
+
+// isReplaced reports whether an object must go although the files may still name its service, and notes the reason.
+func (p *Project) isReplaced(key api.Key, deployed api.Fields) bool {
+	switch {
+	case p.superseded[key] != api.Key{}: // it would run twice, on the same data
+		p.noteSuperseded(key, deployed)
+	case p.Objects[otherWorkload(key)] != nil:
+		p.note("%s is deleted, since its service now runs as %s", key, otherWorkload(key))
+	case hasConvertedRoute(deployed, p.labelled[key]): // it may publish a route that is now restricted
+		p.note("%s is deleted, since the routes of its host are left out", key)
+	default:
+		return false
+	}
+	return true
+}
+
+func (p *Project) noteStaying(key api.Key) {
+	switch {
+	case slices.Contains(p.dormant, key):
+		p.note("%s is not selected, and stays as it is", key)
+	case p.labelled[key] != nil:
+		p.note("%s still serves its host, since a person may have written it; --prune deletes it", key)
+	case site.Is(key):
+		p.note("%s still serves its host, since it may come from a file that this apply has not read; --prune deletes it", key)
+	default:
+		p.note("%s is no longer in the files; --prune deletes it", key)
+	}
 }
 
 // hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without

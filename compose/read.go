@@ -62,6 +62,7 @@ type Project struct {
 	adoption Adoption
 	unbuilt  []string // images with a build that did not run
 	memory   memory   // of the variables, for the inventory
+	input    input
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -151,6 +152,7 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w%s", strings.Join(o.Files, ", "), err, p.vars.empty())
 	}
+	p.input = p.describeInput(o.Files)
 	p.dormant, p.spared = p.objectsOf(p.source.DisabledServiceNames()), p.objectsOf(o.Without)
 	if o.Cluster != nil {
 		if err := p.keepTogether(ctx, o.Cluster); err != nil {

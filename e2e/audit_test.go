@@ -92,6 +92,11 @@ func TestRestoreKeepsUsersAndTheirTrail(t *testing.T) {
 	c.plugInLaptops(t)
 	alice.c, bob.c = c, c
 
+	refuses(t, bob.run(t, "", "secret reveal shop/db password"), "bob waits for an admin")
+	says(t, c.must(t, 1, "user", "ls"), "alice (waiting)", "recovery (waiting)")
+	c.must(t, 1, "user", "confirm", "alice")
+	alice.works(t, "", "user confirm bob")
+
 	bob.works(t, "", "secret reveal shop/db password", password)
 	refuses(t, bob.run(t, "", "invite"), "bob may not")
 	trail := alice.works(t, "", "history --audit", " backup ").out

@@ -6,7 +6,8 @@ import (
 )
 
 func (w *world) tokenBy(creator, name string) UserChange {
-	return UserChange{Name: name, By: creator, Create: true, AddKeys: []string{TokenKey(publicOf(w.key(name)))}, AddRoles: []Role{{Name: "viewer"}}}
+	key := TokenKey(publicOf(w.key(name)))
+	return UserChange{Name: name, By: creator, Create: true, AddKeys: []string{key}, AddRoles: []Role{{Name: "viewer"}}}
 }
 
 func TestATokenFromACutOffMachineEndsWithItsCreator(t *testing.T) {

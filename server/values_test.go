@@ -50,7 +50,8 @@ func TestAValueThatLeavesItsFileLeavesTheSecret(t *testing.T) {
 	m.wantStaff(m.applyAs("", "values: {dan: d}"), "ada bob carol dan early eve max", "")
 
 	m.wantStaff(m.applyAs(secret.FromSpec, "values: {ada: a}"), "ada carol dan early eve", "loses bob, max")
-	if again := m.applyAs(secret.FromSpec, "values: {ada: a}"); again.GetOutcomes()[0].GetResult() != "unchanged" || len(again.GetWarnings()) > 0 {
+	again := m.applyAs(secret.FromSpec, "values: {ada: a}")
+	if again.GetOutcomes()[0].GetResult() != "unchanged" || len(again.GetWarnings()) > 0 {
 		t.Errorf("the second apply: %v", again)
 	}
 	m.wantStaff(m.applyAs(secret.AllValues, "values: {dan: d}"), "dan", "loses ada, carol, early, eve")
@@ -85,13 +86,13 @@ func TestAUserWhoLeavesAnHtpasswdFileLeavesTheSecret(t *testing.T) {
 
 func TestAValueStaysWhileSomethingDependsOnIt(t *testing.T) {
 	m := newMachine(t)
-	m.applyAs(secret.FromSpec, "values: {ada: a, key: k, password: p}",
-		workload("Pod shop/web", "env: {KEY: '${secret/staff:key}'}"),
-		object("Volume shop/data", "type: directory, backup: {to: 's3://backups.test/shop', secret: staff}"))
+	m.applyAs(secret.FromSpec, "values: {ada: a, key: k}", workload("Pod shop/web", "env: {KEY: '${secret/staff:key}'}"))
+	m.wantStaff(m.applyAs(secret.FromSpec, "values: {ada: a}", workload("Pod shop/web", "")), "ada key", "since pod/shop/web still names it")
+	m.wantStaff(m.applyAs(secret.FromSpec, "values: {password: p}"), "password", "loses ada, key")
 
-	withoutKey := m.applyAs(secret.FromSpec, "values: {ada: a}", workload("Pod shop/web", ""))
-	m.wantStaff(withoutKey, "ada key password", "keeps key, since pod/shop/web still names it")
-	m.wantStaff(m.applyAs(secret.AllValues, "values: {ada: a}"), "ada password", "keeps password, since backups")
+	data := object("Volume shop/data", "type: directory, backup: {to: 's3://backups.test/shop', secret: staff}")
+	m.wantStaff(m.applyAs(secret.FromSpec, "values: {login: l}", data), "login password", "keeps password, since backups")
+	m.wantStaff(m.applyAs(secret.AllValues, "values: {ada: a}"), "ada login password", "keeps login, since backups")
 }
 
 func TestARollbackAdmitsNoRemovedVisitorUnnoticed(t *testing.T) {

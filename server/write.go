@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server/internal/changes"
@@ -49,12 +48,12 @@ func keysOf(edits []peer.Edit) (keys []api.Key) {
 func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 	set := changes.Set{Author: req.GetAuthor(), Message: req.GetMessage(), Edits: edits, Snapshots: changes.DefaultSnapshots}
 	set.Consent = destruction.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
-	set.Sources = map[api.Key]secret.Source{}
+	set.Sources = map[api.Key]string{}
 	for _, e := range req.GetEdits() {
 		if e.GetImplied() {
 			set.Implied = append(set.Implied, wire.KeyOf(e.GetKey()))
 		}
-		if source := sourceOf(e); source != "" {
+		if source := e.GetValuesAre(); source != "" {
 			set.Sources[wire.KeyOf(e.GetKey())] = source
 		}
 	}
@@ -66,15 +65,6 @@ func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 		set.Snapshots = changes.AllSnapshots
 	}
 	return set
-}
-
-// sourceOf returns what the values in an edit are. The author of an edit with a base has seen all of them, as in an editor.
-func sourceOf(e *apiv1.Edit) secret.Source {
-	source := secret.Source(e.GetValuesAre())
-	if source == secret.FromSpec && e.GetBaseRev() != "" {
-		return secret.AllValues
-	}
-	return source
 }
 
 func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {

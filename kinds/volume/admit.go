@@ -21,7 +21,7 @@ func admission() lifecycle.Admission {
 			}
 			return slices.Concat(list, shrunkVolumes(d, r), rotatedBackups(d, r))
 		},
-		Passwords: backupPasswords,
+		Passwords: BackupPasswords,
 		Privilege: backupToDirectory,
 	}
 }
@@ -37,8 +37,8 @@ func backupToDirectory(_ *lifecycle.Draft, r lifecycle.Edited) string {
 	return ""
 }
 
-// backupPasswords returns the passwords of the backups that the fields of a volume or of a pod's volumes name.
-func backupPasswords(key api.Key, f api.Fields) (list []lifecycle.Password) {
+// BackupPasswords returns the passwords of the backups that the fields of a volume or of a pod's volumes name.
+func BackupPasswords(key api.Key, f api.Fields) (list []lifecycle.Password) {
 	for path := range f { // sorted below
 		if (Is(key) && path == FieldBackupSecret) || (api.Below(path, "spec.volumes") && strings.HasSuffix(path, ".backup.secret")) {
 			list = append(list, lifecycle.Password{

@@ -24,7 +24,8 @@ func newTeam(t *testing.T) team {
 	c := team{T: t}
 	c.key = c.newKey()
 	clock := identity.ClockAt(time.Now())
-	log, err := identity.Begin(identity.BeginConfig{Name: "c", MachineName: "m1", RootKey: c.newKey(), MachineKey: c.key, Clock: clock}, rand.Reader)
+	config := identity.BeginConfig{Name: "c", MachineName: "m1", RootKey: c.newKey(), MachineKey: c.key, Clock: clock}
+	log, err := identity.Begin(config, rand.Reader)
 	c.must(nil, err)
 	c.log = log
 

@@ -7,7 +7,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/spec/fork"
-	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -18,8 +17,8 @@ type Request struct {
 	Consent Consent
 	// Implied lists the objects that are deleted with a project or a file, and not by their names.
 	Implied []api.Key
-	// Sources says what the values in the edits of secrets are.
-	Sources map[api.Key]secret.Source
+	// Sources says what the values in the edits of secrets are, each as a secret.Source.
+	Sources map[api.Key]string
 }
 
 // DeletesData reports whether an edit deletes a volume or a secret.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
@@ -21,7 +20,7 @@ import (
 func (r Request) FollowFiles(c *peer.Core) (edits []peer.Edit, notes []string) {
 	for _, e := range r.Edits {
 		if secret.Is(e.Key) && (e.Kind == peer.EditApply || e.Kind == peer.EditPatch) {
-			s := secretEdit{Edit: e, source: r.Sources[e.Key]}
+			s := secretEdit{Edit: e, source: r.sourceOf(e)}
 			s.Fields, s.Unset = e.Fields.Clone(), slices.Clone(e.Unset)
 			if o, exists := c.Cluster(nil).Object(e.Key); exists && !o.Deleted {
 				s.current = o.Fields
@@ -35,6 +34,27 @@ func (r Request) FollowFiles(c *peer.Core) (edits []peer.Edit, notes []string) {
 		edits = append(edits, e)
 	}
 	return edits, notes
+}
+
+// sourceOf returns what the values in an edit are. The author of an edit with a base has seen all of them, as in an editor.
+func (r Request) sourceOf(e peer.Edit) secret.Source {
+	source := secret.Source(r.Sources[e.Key])
+	if source == secret.FromSpec && e.Base != (peer.Edit{}).Base {
+		return secret.AllValues
+	}
+	return source
+}
+
+// DropUnset removes the values that [Request.FollowFiles] has unset from the applies of secrets, once these are completed.
+func DropUnset(prepared []peer.Edit) {
+	for i, e := range prepared {
+		if e.Kind == peer.EditApply && secret.Is(e.Key) {
+			for _, path := range e.Unset {
+				delete(e.Fields, path)
+			}
+			prepared[i].Unset = nil
+		}
+	}
 }
 
 // secretEdit is an apply or a patch of a secret, with the secret's current spec.
@@ -85,8 +105,8 @@ func (s *secretEdit) removeValues(c *peer.Core, all []peer.Edit) (notes []string
 // whyNeeded returns the reason why a value must stay, or "". The specs from before the change set count too, since a failed rollout goes
 // back to them without its secrets.
 func whyNeeded(c *peer.Core, edits []peer.Edit, key api.Key, name string) string {
-	if admit.NeedsPassword(edits, key, name) || (name == volume.BackupPassword && opensBackups(c, key)) {
-		return "backups can't be read without it"
+	if opensBackups(c, key) || addsBackups(edits, key) {
+		return "backups may depend on it; `peer secret unset` removes it"
 	}
 
 	isNamed := func(use pod.SecretUse) bool { return use.Secret == key && use.Name == name }
@@ -110,6 +130,18 @@ func specsAround(c *peer.Core, edits []peer.Edit, namespace string) []peer.Edit 
 		}
 	}
 	return specs
+}
+
+// addsBackups reports whether some edits name a secret as that of a volume's backups.
+func addsBackups(edits []peer.Edit, key api.Key) bool {
+	for _, e := range edits {
+		for _, password := range volume.BackupPasswords(e.Key, e.Fields) {
+			if password.Secret == key {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // recordSources gives each value the source that has set it last. Older peers can't store one.

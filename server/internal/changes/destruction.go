@@ -7,8 +7,8 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/destruction"
+	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
-	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )
 
@@ -19,10 +19,11 @@ func (s Set) destruction() destruction.Request {
 }
 
 // settleRemovals returns a change set with the edits and the notes of [destruction.Request.Limit], [destruction.Request.FollowFiles]
-// and, for a rollback, [Set.keepVisitorsOut].
+// and, for a rollback, [rollback.KeepVisitorsOut].
 func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []string, err error) {
 	isRollback := slices.ContainsFunc(set.Edits, func(e peer.Edit) bool { return e.Undo })
-	if !isRollback && !slices.ContainsFunc(set.Edits, func(e peer.Edit) bool { return destruction.DeletesData(e) || secret.Is(e.Key) }) {
+	mayRemove := func(e peer.Edit) bool { return destruction.DeletesData(e) || admit.Sealed(e.Key) }
+	if !isRollback && !slices.ContainsFunc(set.Edits, mayRemove) {
 		return set, nil, nil
 	}
 
@@ -32,7 +33,7 @@ func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []str
 			return fault
 		}
 		if isRollback {
-			set.Edits, admitted = set.keepVisitorsOut(c)
+			set.Edits, admitted = rollback.KeepVisitorsOut(c, set.Edits, set.Mode)
 		}
 		if set.Mode != admit.Exact {
 			set.Edits, removed = set.destruction().FollowFiles(c)
@@ -41,18 +42,6 @@ func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []str
 		return nil
 	})
 	return set, notes, err
-}
-
-// dropUnset removes the values that an apply of a secret unsets, once it has been completed with the secret's other values.
-func dropUnset(prepared []peer.Edit) {
-	for i, e := range prepared {
-		if e.Kind == peer.EditApply && secret.Is(e.Key) {
-			for _, path := range e.Unset {
-				delete(e.Fields, path)
-			}
-			prepared[i].Unset = nil
-		}
-	}
 }
 
 // checkLosses fails unless the person has agreed to the losses of a change set. One that would be refused anyway gets no question.

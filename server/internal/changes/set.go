@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/confine"
-	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )
 
@@ -25,7 +24,7 @@ type Set struct {
 	// Consent, Implied and Sources are those of [destruction.Request].
 	Consent destruction.Consent
 	Implied []api.Key
-	Sources map[api.Key]secret.Source
+	Sources map[api.Key]string
 
 	// Guard is set once the edits are as forks may have them. Exempt lists the forks' Namespaces whose edits take no right.
 	Guard  confine.Guard

@@ -10,6 +10,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/data/destruction"
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
@@ -148,7 +149,7 @@ func (w Writer) authorize(ctx context.Context, set Set, edits []peer.Edit) (stri
 func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode) (admit.Prepared, error) {
 	unattended := access.CallerOf(ctx).User.IsToken()
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
-	dropUnset(prepared.Edits)
+	destruction.DropUnset(prepared.Edits)
 	return prepared, err
 }
 

@@ -1,4 +1,4 @@
-package changes
+package rollback
 
 import (
 	"fmt"
@@ -13,9 +13,9 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// keepVisitorsOut keeps a rollback from giving a removed user of a site their password back, unless it is the rollback of that secret
+// KeepVisitorsOut keeps a rollback from giving a removed user of a site their password back, unless it is the rollback of that secret
 // alone. The notes name these users, and all others whom a site admits again.
-func (s Set) keepVisitorsOut(c *peer.Core) (edits []peer.Edit, notes []string) {
+func KeepVisitorsOut(c *peer.Core, undoing []peer.Edit, mode admit.Mode) (edits []peer.Edit, notes []string) {
 	now := specs{}
 	for _, kind := range []string{"Site", "Secret"} {
 		for _, o := range c.Cluster(nil).Objects(kind) {
@@ -26,7 +26,7 @@ func (s Set) keepVisitorsOut(c *peer.Core) (edits []peer.Edit, notes []string) {
 	}
 
 	next := maps.Clone(now)
-	for _, e := range s.Edits {
+	for _, e := range undoing {
 		if e.Kind == peer.EditApply {
 			next[e.Key] = e.Fields
 		} else if e.Deletes() {
@@ -34,9 +34,9 @@ func (s Set) keepVisitorsOut(c *peer.Core) (edits []peer.Edit, notes []string) {
 		}
 	}
 
-	for _, e := range s.Edits {
+	for _, e := range undoing {
 		returning := lacking(e.Fields.Keys(secret.Values), now[e.Key].Keys(secret.Values))
-		if s.Mode != admit.Exact && now[e.Key] != nil && len(returning) > 0 && next.hasUsersIn(e.Key) {
+		if mode != admit.Exact && now[e.Key] != nil && len(returning) > 0 && next.hasUsersIn(e.Key) {
 			e.Fields = withoutValues(e.Fields, returning)
 			next[e.Key] = e.Fields
 			const format = "%s stays without %s, whom a site would admit again; `peer history %[1]s` lists the revisions that --to takes"
