@@ -232,23 +232,27 @@ func TestTheVolumeOfAnImageComesBackWithItsOwner(t *testing.T) {
 	}
 }
 
-func TestAMemberGetsNoValueOfADeletedSecret(t *testing.T) {
+func TestAMemberGetsNoValueOfAnUnusedOrDeletedSecret(t *testing.T) {
 	m := newMachine(t)
-	m.admin.apply(shopSpecs[0])
+	logins := secret.Key(api.DefaultNamespace, "registries") // each member uses it
+	m.admin.apply(shopSpecs[0], object("Secret default/registries", "values: {registry.test: 'user:password'}"))
 	member := access.Caller{Kind: access.Member}
 	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) { member.Machine, _ = c.IDOf("m1") }))
 
-	refs := m.vault.List()[shopSecret]
+	refs := m.vault.List()[logins]
 	wantValues := func(caller access.Caller, want int) {
 		t.Helper()
-		got, err := m.calledBy(caller).ExportSecret(t.Context(), &apiv1.ExportSecretRequest{Key: keyTo(shopSecret), Refs: refs})
+		got, err := m.calledBy(caller).ExportSecret(t.Context(), &apiv1.ExportSecretRequest{Key: keyTo(logins), Refs: refs})
 		if err != nil || len(got.GetSalted()) != want {
 			t.Errorf("%v got %d values, want %d: %v", caller.Kind, len(got.GetSalted()), want, err)
 		}
 	}
 
+	_, err := m.calledBy(member).ExportSecret(t.Context(), &apiv1.ExportSecretRequest{Key: keyTo(shopSecret)})
+	denied(t, "an unused secret", err, "nothing on it uses them")
+
 	wantValues(member, 1)
-	m.admin.write(confirmedDeletion(shopSecret))
+	m.admin.write(confirmedDeletion(logins))
 	wantValues(member, 0)
 	wantValues(access.Caller{Kind: access.Manager, Machine: member.Machine}, 1)
 }
