@@ -47,7 +47,7 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 
 	refuseGuardElsewhere(s, site, labels)
 	if len(s.proxies.caddies) == 0 {
-		s.note("the files lack the settings of Caddy, %s", assumedPublic)
+		s.noteAssumedProxy("Caddy")
 	}
 
 	for _, setting := range options.skipped {

@@ -18,6 +18,7 @@ func (h homelab) applyLabels(t *testing.T, name, labels string) (*Project, error
 		files = behindCaddy("", "")
 	}
 	p := mustReadShared(t, with(files, "app/compose.yaml", "name: "+name+"\n"+fmt.Sprintf(onEdge, labels, "")))
+	p.httpsRoutes = nil // a wildcard can't get a certificate from its labels
 
 	_, err := p.Track(t.Context(), h, false)
 	if err == nil {

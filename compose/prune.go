@@ -22,7 +22,7 @@ type Cluster interface {
 }
 
 // The config that lists the objects which came from the files, and its field. Others in the namespace are never pruned.
-const inventory, inventoryField = config.Inventory, "spec.values.objects"
+const inventory, inventoryField = config.Inventory, config.InventoryObjects
 
 // IsInventory reports whether an object lists the objects of a project.
 func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inventory) }
@@ -35,7 +35,8 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 // service that has joined the pod of another, or has changed between job and deployment, a site whose labels are left out,
 // and the sites and Allows that have left the files which it has read.
 // Images that were not built stay as deployed, and volumes keep their settings.
-// It fails if sites depend on a PROXY_PROJECT that is not set, or if a site would bypass a guard in another project's labels.
+// It fails if sites depend on a PROXY_PROJECT that is not set, if a site would bypass a guard in another project's labels, or if it
+// would serve a route for HTTPS in clear.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -47,7 +48,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		return nil, err
 	}
 	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
-	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c)); err != nil {
+	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c)); err != nil {
 		return nil, err
 	}
 	guards, err := p.trackGuards(ctx, c)
@@ -65,7 +66,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	sources.addTo(p.Objects[own], lines)
 	p.memory.addTo(p.Objects[own])
 	if shared != "" {
-		p.Objects[own][inventoryProxy] = api.Str(shared)
+		p.Objects[own][config.InventoryProxy] = api.Str(shared)
 	}
 	if guards != "" {
 		p.Objects[own][inventoryGuards] = api.Str(guards)

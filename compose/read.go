@@ -69,6 +69,8 @@ type Project struct {
 	labelled map[api.Key][]string
 	// guards lists the paths for which their labels may refuse visitors.
 	guards []hostGuard
+	// httpsRoutes lists the routes that need a certificate.
+	httpsRoutes []httpsRoute
 	// optional lists the routes that give way instead of failing an apply. fallback holds the sites without them; it is nil if there
 	// are no such routes, or if the project would then be refused.
 	optional []optionalRoute
@@ -82,6 +84,8 @@ type Project struct {
 	superseded map[api.Key]api.Key
 	// proxyProject is the value of proxyVariable, "" for noProxy, or nil if it is empty or not set.
 	proxyProject *string
+	// unknownProxy describes labels that may be meant for the proxy of another project, or is "".
+	unknownProxy string
 	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
 	restrictions []string
 }
@@ -255,6 +259,8 @@ func (p *conversion) convert(without []string) error {
 	finishSites(p)
 	refuseDisplacedGuards(p)
 	p.guards = findHostGuards(p)
+	p.httpsRoutes = findHTTPSRoutes(p)
+	p.unknownProxy = findUnknownProxy(p)
 	omitProxyAliases(p)
 	noteSharedSecrets(p)
 	noteSecretHeaders(p)

@@ -14,6 +14,8 @@ import (
 
 var (
 	routerRule = lazy.Regexp(`^(traefik\.(?:http|tcp)\.routers\.[^.]+)\.rule$`)
+	// secureEntry matches the names that people give to an entry point for HTTPS.
+	secureEntry = lazy.Regexp(`(?i)web[-_]?secure|https`)
 	// routingLabel matches the labels that must be known, and knownLabel those that are.
 	routingLabel = lazy.Regexp(`^traefik\.(http|tcp)\.`)
 	knownLabel   = lazy.Regexp(`^traefik\.\w+\.((services|middlewares|serverstransports)\.|routers\.[^.]+\.` +
@@ -40,7 +42,11 @@ type routers struct {
 }
 
 // hostRoute names the route that a router has made for one of its scopes.
-type hostRoute struct{ router, host, prefix string }
+type hostRoute struct {
+	router, host, prefix string
+	// onlyHTTPS says that the router serves no request over HTTP.
+	onlyHTTPS bool
+}
 
 // readRouters judges the routers of a service.
 func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
@@ -237,8 +243,13 @@ func (r *routers) onlyTLS(router string) bool {
 
 // usesTLS reports whether a router is for HTTPS.
 func (r *routers) usesTLS(router string) bool {
-	entry := r.labels[router+".entrypoints"]
-	return strings.Contains(entry, "websecure") || strings.Contains(entry, "https") || r.onlyTLS(router)
+	return secureEntry().MatchString(r.labels[router+".entrypoints"]) || r.onlyTLS(router)
+}
+
+// listensInClear reports whether a router gets some requests without TLS.
+func (r *routers) listensInClear(router string) bool {
+	isPlain := func(entry string) bool { return !secureEntry().MatchString(entry) }
+	return !r.usesTLS(router) || (!r.onlyTLS(router) && slices.ContainsFunc(r.access[router].EntryPoints, isPlain))
 }
 
 // mayUseTLS reports whether a router may get some requests with TLS.

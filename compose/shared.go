@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/compose/internal/proxy"
 )
@@ -18,9 +17,6 @@ const proxyVariable = "PROXY_PROJECT"
 
 // noProxy is the value of proxyVariable that ends the dependency on a proxy. An empty one can't, since CI exports unset variables so.
 const noProxy = "none"
-
-// inventoryProxy is the field of the inventory that has the value of proxyVariable in the last apply.
-const inventoryProxy = "spec.values.proxy"
 
 // loadShared loads the projects that proxyVariable names. They are only read: no object comes from them. Files that use the variable
 // may have their own meaning for it, so for them a value that names no proxy counts as none.
@@ -140,30 +136,10 @@ func (v *variables) missing() []string {
 // withShared returns this project, and those that proxyVariable names.
 func (p *conversion) withShared() []*conversion { return append([]*conversion{p}, p.shared...) }
 
-// trackProxy returns the value of inventoryProxy after the apply. It fails if the sites were made with the settings of a proxy that this
-// apply doesn't know, since they would lose its guards.
-func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields) (string, error) {
-	if p.proxyProject != nil {
-		return *p.proxyProject, nil
+// noteAssumedProxy notes that no file has the settings of a kind of proxy, unless proxyVariable says noProxy.
+func (p *conversion) noteAssumedProxy(kind string) {
+	if p.proxyProject == nil || *p.proxyProject != "" {
+		p.note("the files lack the settings of %s, so only the labels restrict the sites; if the proxy does too, name its directory in %s",
+			kind, proxyVariable)
 	}
-	last := old.String(inventoryProxy)
-	if last == "" {
-		return "", nil
-	}
-
-	for line := range strings.FieldsSeq(old.String(inventoryField)) {
-		name, isSite := strings.CutPrefix(line, "Site/")
-		if !isSite {
-			continue
-		}
-		key := api.Key{Kind: "Site", Namespace: p.Namespace, Name: name}
-		switch o, err := get(ctx, c, key); {
-		case err != nil:
-			return "", err
-		case o != nil:
-			return "", fmt.Errorf("%s depends on the proxy in %s, and %s is not set; set it in .env, "+
-				"or set %[3]s=%s to serve the routes without that proxy's guards", key, last, proxyVariable, noProxy)
-		}
-	}
-	return "", nil
 }

@@ -129,8 +129,9 @@ func TestAnApplyThatLacksTheProxyProjectIsRefusedWhileSitesDependOnIt(t *testing
 	}
 
 	delete(applied, siteOfA)
+	files = with(files, "app/compose.yaml", "services: {web: {image: a, expose: [80], labels: {"+ruleLabel+"}}}")
 	if _, err := track(applied, ""); err != nil {
-		t.Errorf("without a site: %v", err)
+		t.Errorf("without a site and the proxy's network: %v", err)
 	}
 }
 

@@ -9,9 +9,6 @@ import (
 	"starling.dev/starling/compose/internal/proxy"
 )
 
-// assumedPublic ends the note about a proxy that is not in the project.
-const assumedPublic = "so only the labels restrict the sites; if the proxy does too, name its directory in " + proxyVariable
-
 // emailVariable holds the address for certificates.
 const emailVariable = "ACME_EMAIL"
 

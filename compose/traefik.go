@@ -34,7 +34,7 @@ func (r traefikRouter) convert() []string {
 		return r.reported()
 	}
 	if slices.ContainsFunc(s.proxies.traefiks, (*proxy.Traefik).IsAssumed) {
-		s.note("the files lack the settings of Traefik, %s", assumedPublic)
+		s.noteAssumedProxy("Traefik")
 	}
 
 	if strings.HasPrefix(r.name, "traefik.tcp.") {
@@ -171,7 +171,7 @@ func (r traefikRouter) serve(options *routeOptions, port int, tls bool) {
 	options.writeRedirects(s.site(scope.Host, tls))
 	if !options.redirectsAll() {
 		s.route(scope.Host, options, port, tls)
-		r.routes = append(r.routes, hostRoute{r.name, scope.Host, scope.Prefix})
+		r.routes = append(r.routes, hostRoute{r.name, scope.Host, scope.Prefix, options.toHTTPS || !r.listensInClear(r.name)})
 	}
 	if isWildcard(scope.Host) && options.guards() {
 		s.wildcards = append(s.wildcards, wildcardGuard{r, *options, port, tls})

@@ -135,10 +135,11 @@ func (p *Project) Unserved(service string) []string {
 	wanted := p.Services[service].proxied
 	lost := slices.Clone(wanted.dropped)
 	for _, host := range slices.Sorted(maps.Keys(wanted.hosts)) {
-		switch f := sites[siteKey(p.Namespace, host)]; {
+		key := siteKey(p.Namespace, host)
+		switch f := sites[key]; {
 		case !slices.Contains(servicesOf(f), nameOf(service)):
 			lost = append(lost, "the host "+host)
-		case wanted.hosts[host] && len(f.Sub("spec.tls")) == 0:
+		case wanted.hosts[host] && !hasHTTPS(key, f):
 			lost = append(lost, "HTTPS for "+host)
 		}
 	}

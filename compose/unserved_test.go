@@ -27,12 +27,12 @@ func TestRoutesWithoutASiteAreUnserved(t *testing.T) {
 		{rule + ", traefik.enable=false", Options{}, ""},
 		{rule + ", " + router + "middlewares=lan@file", Options{}, "the router r"},
 		{rule + ", " + router + "middlewares=lan@file", beside, ""},
-		{rule + ", " + router + "tls=true", Options{}, "HTTPS for a.test"},
+		{rule + ", '" + router + "entrypoints=web,websecure'", Options{}, "HTTPS for a.test"},
 		{rule + ", " + router + "tls=true", email, ""},
 		{"'traefik.tcp.routers.db.rule=HostSNI(`*`)'", Options{}, "the router db"},
 		{"traefik.enable=true, traefik.http.services.a.loadbalancer.server.port=80", Options{}, "the router a-p"},
 		{caddy, email, ""},
-		{caddy, Options{}, "HTTPS for a.test"},
+		{`"caddy=http://a.test, a.test", "caddy.reverse_proxy={{upstreams 80}}"`, Options{}, "HTTPS for a.test"},
 		{caddy + ", caddy.import=login", email, "the host a.test"},
 	} {
 		p, _ := cluster{}.plan(t, "a: {image: a, expose: [80], labels: ["+tt.labels+"]}", tt.options)

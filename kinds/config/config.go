@@ -24,6 +24,12 @@ func Kind() lifecycle.Kind {
 // Inventory is the name of the config in which a Compose project lists its objects.
 const Inventory = "compose-objects"
 
+// InventoryObjects is its field that lists them, each as KIND/NAME.
+const InventoryObjects = "spec.values.objects"
+
+// InventoryProxy is its field with the value of PROXY_PROJECT that its sites depend on.
+const InventoryProxy = "spec.values.proxy"
+
 // InventoryVariables is its field that describes the variables of the last apply, for a later one that lacks them.
 const InventoryVariables = "spec.values.variables"
 

@@ -74,6 +74,17 @@ func (c Container) networks() (names []string) {
 	return names
 }
 
+// ExternalNetworks returns the sorted names of the container's networks that another project, or a person, has created.
+func (c Container) ExternalNetworks() (names []string) {
+	for key := range c.networkOwner().Networks {
+		if n := c.Project.Networks[key]; n.External {
+			names = append(names, n.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // isOnAny reports whether the container is on one of some networks.
 func (c Container) isOnAny(networks []string) bool {
 	return slices.ContainsFunc(c.networks(), func(name string) bool { return slices.Contains(networks, name) })

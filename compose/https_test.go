@@ -1,0 +1,94 @@
+package compose
+
+import (
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/exemption"
+)
+
+// track returns the project with one labelled service, and the error of applying it.
+func (c cluster) track(t *testing.T, labels, rest string, o Options) (*Project, error) {
+	t.Helper()
+	p, err := read(t, "web: {image: a, expose: [80], labels: {"+labels+"}}"+rest, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = p.Track(t.Context(), c, true)
+	return p, err
+}
+
+func (c cluster) exempt(topic string, u exemption.Use) {
+	c[u.Key(topic)] = api.Fields{exemption.FieldCovers: api.List(u.String())}
+}
+
+const (
+	routerA     = ruleLabel + ", traefik.http.routers.a."
+	secureRoute = routerA + "tls: true"
+)
+
+var withEmail = Options{Environment: []string{emailVariable + "=me@a.test"}}
+
+func TestARouteForHTTPSAloneNeedsACertificate(t *testing.T) {
+	const (
+		twin     = `, traefik.http.routers.b.rule: 'Host("a.test")', traefik.http.routers.b.entrypoints: web`
+		redirect = ", " + middlewares + "up.redirectscheme.scheme: https"
+		password = ", traefik.http.routers.a.middlewares: staff, " + middlewares + `staff.basicauth.users: "ada:{SHA}a"`
+		upstream = `, caddy.reverse_proxy: "{{upstreams 80}}"`
+	)
+	for labels, wantRefusal := range map[string]bool{
+		secureRoute:                         true,
+		routerA + "entrypoints: websecure":  true,
+		routerA + "entrypoints: web-secure": true,
+		routerA + "tls.certresolver: le":    true,
+		routerA + `entrypoints: "web,websecure", traefik.http.routers.a.middlewares: up` + redirect: true,
+		secureRoute + twin + ", traefik.http.routers.b.middlewares: up" + redirect:                  true,
+		secureRoute + twin + password:      true,
+		"caddy: a.test" + upstream:         true,
+		"caddy: https://a.test" + upstream: true,
+
+		ruleLabel:                                  false,
+		routerA + `entrypoints: "web,websecure"`:   false,
+		secureRoute + twin:                         false,
+		"caddy: http://a.test" + upstream:          false,
+		`caddy: "http://a.test a.test"` + upstream: false,
+	} {
+		_, err := cluster{}.track(t, labels, "", Options{})
+		if refused := err != nil && strings.Contains(err.Error(), "HTTPS alone"); refused != wantRefusal {
+			t.Errorf("%s: got %v, want a refusal: %t", labels, err, wantRefusal)
+		}
+		if _, err := (cluster{}).track(t, labels, "", withEmail); err != nil {
+			t.Errorf("%s with an address: %v", labels, err)
+		}
+	}
+}
+
+func TestAWrittenSiteMayBringTheCertificate(t *testing.T) {
+	own := api.Spec{Key: siteKey("p", "a.test"), Fields: api.Fields{"spec.to": api.Str("web:80"), "spec.tls.secret": api.Str("own")}}
+	if _, err := (cluster{}).track(t, secureRoute, "", Options{Beside: []api.Spec{own}}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOnlyAnExemptSiteThatIsInClearStaysSo(t *testing.T) {
+	plain, _ := cluster{}.track(t, ruleLabel, "", Options{})
+	certified, _ := cluster{}.track(t, secureRoute, "", withEmail)
+
+	for name, c := range map[string]struct {
+		deployed         cluster
+		exempt, accepted bool
+	}{
+		"exempt":                 {plain.Objects, true, true},
+		"not exempt":             {cluster{siteKey("p", "a.test"): plain.Objects[siteKey("p", "a.test")]}, false, false},
+		"with a certificate now": {certified.Objects, true, false},
+		"deleted":                {cluster{}, true, false},
+	} {
+		if c.exempt {
+			c.deployed.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+		}
+		if _, err := c.deployed.track(t, secureRoute, "", Options{}); (err == nil) != c.accepted {
+			t.Errorf("%s: got %v, want it accepted: %t", name, err, c.accepted)
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package exemption
+
+import (
+	"fmt"
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
+)
+
+func TestMachinesThatFellBackToPlainLinksAreRecorded(t *testing.T) {
+	c := kindtest.NewCluster()
+	tunnelled := kindtest.Machine("tunnelled", api.Fields{})
+	tunnelled.Results["wireguard"] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: api.Fields{"status.wireguard.key": `"K="`}}
+	c.All = []*lifecycle.Object{
+		tunnelled, kindtest.Machine("plain", api.Fields{}), kindtest.Machine("chosen", api.Fields{"spec.wireguard": "false"}),
+	}
+
+	if got := fmt.Sprint(plainLinks().Uses(c)); got != "[machine/plain]" {
+		t.Errorf("got %s, want only the machine plain", got)
+	}
+}
+
+func TestOnlySitesFromLabelsAreRecorded(t *testing.T) {
+	c := kindtest.NewCluster()
+	add := func(kind, namespace, name string, f api.Fields) {
+		c.All = append(c.All, &lifecycle.Object{Key: api.Key{Kind: kind, Namespace: namespace, Name: name}, Fields: f})
+	}
+	listed := api.Str("Service/written Site/web")
+	add("Config", "shop", config.Inventory, api.Fields{config.InventoryObjects: listed})
+	add("Site", "shop", "web", api.Fields{})
+	add("Site", "shop", "written", api.Fields{})
+	add("Config", "blog", config.Inventory, api.Fields{config.InventoryObjects: listed, config.InventoryProxy: api.Str("../edge")})
+	add("Site", "blog", "web", api.Fields{"spec.tls.acme.email": api.Str("me@a.test")})
+	add("Config", "queue", config.Inventory, api.Fields{config.InventoryObjects: listed})
+
+	if got := fmt.Sprint(plainSites().Uses(c), unnamedProxy().Uses(c)); got != "[site/shop/web] [namespace/shop]" {
+		t.Errorf("got %s, want the site and the project shop", got)
+	}
+}
