@@ -58,7 +58,7 @@ type Config struct {
 	// CPU (thousandths of a core) and Memory (bytes) override the machine's capacity.
 	CPU, Memory int64
 	// WireGuard says whether this machine has a WireGuard device. The setting is stored; nil keeps it.
-	// Default: on where the kernel's device works.
+	// Default: on, outside the network mode lan.
 	WireGuard *bool
 	// WireGuardPort is the UDP port of that device. Default: its last one, at first 51820, or a spare one if that is taken.
 	WireGuardPort uint16

@@ -32,8 +32,10 @@ type guest struct {
 	data   string
 	socket string
 	flags  []string
-	cmd    *exec.Cmd // nil while its peer isn't running
-	log    safeBuffer
+	// tunnels holds its flags for WireGuard, which is off as on the lab's machines.
+	tunnels []string
+	cmd     *exec.Cmd // nil while its peer isn't running
+	log     safeBuffer
 }
 
 // guest adds an empty machine to the LAN until the test ends.
@@ -51,6 +53,7 @@ func (c *cluster) guest(t *testing.T) *guest {
 		"--data=" + g.data, "--listen-socket=" + g.socket, "--scope=" + c.lab.Namespace(guestNumber),
 		"--containerd=" + c.containerd(t), "--machine-id=guest",
 	}
+	g.tunnels = []string{"--wireguard=false"}
 	t.Cleanup(func() {
 		if t.Failed() {
 			own := "machine/" + g.name
@@ -116,7 +119,8 @@ func (c *cluster) containerd(t *testing.T) string {
 func (g *guest) with(args ...string) []string {
 	all := append([]string{args[0]}, g.flags...)
 	if args[0] != "leave" {
-		all = append(all, "--name="+g.name, "--wireguard=false") // as the lab's machines
+		all = append(all, "--name="+g.name)
+		all = append(all, g.tunnels...)
 	}
 	return append(all, args[1:]...)
 }

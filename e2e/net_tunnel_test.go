@@ -36,6 +36,14 @@ func TestTunnels(t *testing.T) {
 	t.Run("a tunnel that fails is named", func(t *testing.T) { c.namesTheDeafSide(t, one, two) })
 }
 
+// A machine that nobody has told about WireGuard has a device, also if its kernel has none.
+func TestAMachineHasTunnelsOnAnyKernel(t *testing.T) {
+	g := need(t).guest(t)
+	g.tunnels = nil
+	g.start(t, "up", "--cluster=other")
+	says(t, g.ask(t, "status", "machine/"+g.name, "--net").out, "wireguard (", ") port 51820")
+}
+
 // carriesOnlyUDP makes the LAN drop everything else for a while, and checks that pods still reach each other.
 func (c *cluster) carriesOnlyUDP(t *testing.T, one, two seen) {
 	for n := 1; n <= 2; n++ {

@@ -378,8 +378,8 @@ type Tunneler interface{ Tunnels() Tunnels }
 type Tunnels interface {
 	// Ensure creates or removes the device, and returns what other machines must know about it, or
 	// the zero TunnelEnd if there is no device. If on is nil, the option with which the peer was
-	// started decides. Ensure is idempotent.
-	Ensure(ctx context.Context, on *bool) (TunnelEnd, error)
+	// started decides. Without that, only an exempt machine may lack a device. Ensure is idempotent.
+	Ensure(ctx context.Context, on *bool, exempt bool) (TunnelEnd, error)
 }
 
 // TunnelEnd is one end of the tunnels between machines.

@@ -24,7 +24,6 @@ const (
 	LinkOneWay        = "LinkOneWay"
 	LinkWithoutUDP    = "LinkWithoutUDP"
 	LinkWithoutTunnel = "LinkWithoutTunnel"
-	LinkUnencrypted   = "LinkUnencrypted"
 )
 
 func explainer() lifecycle.Explainer {
@@ -39,7 +38,7 @@ func explainer() lifecycle.Explainer {
 			{Code: api.RuntimeUnavailable, Means: "containerd does not answer. Containers go on running, but none can start or stop."},
 			{Code: upgradePaused, Means: "An upgrade is unfinished: it was paused, has failed, or has stood still for an hour. " +
 				"Unless other machines are being upgraded, it is a warning for the first of the machines that still run the old version."},
-		}),
+		}, finding.Retired("A machine that sends in clear by accident has the exemption plain-links.", "LinkUnencrypted")),
 		Findings: versionFindings, Cause: cause, Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if of.Eval.Goal == api.TargetDrained && of.Eval.Verdict != lifecycle.Converged {

@@ -46,6 +46,7 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	derived := api.Fields{}
 	maps.Copy(derived, deriveListing(o, c))
 	maps.Copy(derived, deriveHandover(o, c))
+	maps.Copy(derived, deriveEncrypts(o, c))
 	if features.Behind(c, features.Scale) == "" {
 		return derived
 	}

@@ -38,7 +38,7 @@ var table = api.Table{
 			Computed: "the source address of its connection to the machine that admitted it",
 			Doc:      "The IP address at which the other machines reach this one."},
 		{Path: "spec.wireguard", Type: api.TypeBool,
-			Computed: "the peer's last --wireguard flag, or else whether the kernel's WireGuard can be used",
+			Computed: "the peer's last --wireguard flag, or else true outside the network mode lan",
 			Doc:      "Whether the machine has a WireGuard device. Two machines that both have one exchange pod traffic through a tunnel."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady, api.TargetDrained},

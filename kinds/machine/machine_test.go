@@ -29,15 +29,17 @@ func tunnelled(c *kindtest.Cluster, name string) {
 // tunnelHost is a host with a WireGuard device.
 type tunnelHost struct {
 	*kindtest.Host
-	asked []*bool
-	end   host.TunnelEnd
-	err   error
+	asked  []*bool
+	exempt bool
+	end    host.TunnelEnd
+	err    error
 }
 
 func (h *tunnelHost) Tunnels() host.Tunnels { return h }
 
-func (h *tunnelHost) Ensure(_ context.Context, on *bool) (host.TunnelEnd, error) {
+func (h *tunnelHost) Ensure(_ context.Context, on *bool, exempt bool) (host.TunnelEnd, error) {
 	h.asked = append(h.asked, on)
+	h.exempt = exempt
 	return h.end, h.err
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -16,6 +18,18 @@ import (
 
 // fieldKeyProof has the proof that the machine holds the private half of its WireGuard key. A member's false one is dropped.
 const fieldKeyProof = "status.loops.wireguard.proof"
+
+// derivedEncrypts is true unless the machine has the exemption [exemption.PlainLinks].
+const derivedEncrypts = "encrypts"
+
+// deriveEncrypts adds no field for a machine with an older peer, whose results would then never match the step's reads.
+func deriveEncrypts(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
+	isBehind := features.Lacks(o.Select("status.version", features.Field), features.Privacy)
+	if isBehind || exemption.Covers(c, exemption.PlainLinks, exemption.Use{Object: o.Key}) {
+		return nil
+	}
+	return api.Fields{derivedEncrypts: "true"}
+}
 
 // wireGuard maintains the machine's WireGuard device. A machine is ready once it has the device;
 // the state of its tunnels does not matter. The routes step sets the device's peers.
@@ -26,7 +40,7 @@ func wireGuard() lifecycle.Loop {
 		Steps: []lifecycle.Step{{
 			Name:    "wireguard",
 			Where:   lifecycle.OnMachine,
-			Reads:   []string{"spec.wireguard"},
+			Reads:   []string{"spec.wireguard", derivedEncrypts},
 			Outputs: []string{"status.wireguard", fieldKeyProof},
 			Timeout: 30 * time.Second,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
@@ -41,7 +55,8 @@ func tunnelEnd(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifec
 		said := in.Fields.Bool("spec.wireguard")
 		on = &said
 	}
-	end, err := h.Tunnels().Ensure(ctx, on)
+	exempt := !in.Fields.Bool(derivedEncrypts) && !in.Previous.Has("status.wireguard.key") // a device never falls back
+	end, err := h.Tunnels().Ensure(ctx, on, exempt)
 	if err != nil {
 		return nil, fmt.Errorf("set up WireGuard on %s: %w", in.Machine, err)
 	}

@@ -23,15 +23,14 @@ type Device struct {
 	steering *steering
 	port     atomic.Uint32 // one of those in cfg; changed only with mu held
 
-	mu          sync.Mutex // guards the fields below
-	backend     backend    // nil while the device is off
-	mode        Mode
-	unavailable error // why the device is off in mode Auto
-	mtu         int
-	underlay    int // the MTU of the machine's links
-	wanted      map[Key]Peer
-	heard       map[Key]hearing
-	sample      sample // the latest reading of all tunnels; zero after a change of the peers
+	mu       sync.Mutex // guards the fields below
+	backend  backend    // nil while the device is off
+	mode     Mode
+	mtu      int
+	underlay int // the MTU of the machine's links
+	wanted   map[Key]Peer
+	heard    map[Key]hearing
+	sample   sample // the latest reading of all tunnels; zero after a change of the peers
 }
 
 // backend is one kind of device. Its methods are called in the machine's namespace.
@@ -96,7 +95,8 @@ func (d *Device) close() error {
 // Mode says whether a machine has a device.
 type Mode int
 
-// The modes. Auto is On if the kernel has WireGuard and one of the ports is free, and otherwise Off.
+// The modes. On uses the kernel's WireGuard, or else that of this process. Auto is for a machine whose exemption lets it send in
+// clear: it is On if the kernel has WireGuard and one of the ports is free, and otherwise Off.
 const (
 	Auto Mode = iota
 	On
@@ -108,7 +108,7 @@ const (
 func (d *Device) Ensure(mode Mode) (facts Facts, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mode, d.unavailable = mode, nil
+	d.mode = mode
 	err = d.within(func() error {
 		if mode == Off {
 			return d.off()
@@ -116,7 +116,6 @@ func (d *Device) Ensure(mode Mode) (facts Facts, err error) {
 		err := d.onFreePort()
 		if mode == Auto && (errors.Is(err, errNoKernel) || errors.Is(err, unix.EADDRINUSE)) {
 			d.cfg.Log.Warn("WireGuard is off, so the pods' traffic is not encrypted", "reason", err)
-			d.unavailable = err
 			return d.off()
 		}
 		if err == nil {
@@ -128,13 +127,6 @@ func (d *Device) Ensure(mode Mode) (facts Facts, err error) {
 		return facts, fmt.Errorf("set up WireGuard: %w", err)
 	}
 	return facts, nil
-}
-
-// Unavailable returns why the device is off although its mode is [Auto], or nil.
-func (d *Device) Unavailable() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.unavailable
 }
 
 // onFreePort is like on, but goes through the spare ports while the port is in use. The caller holds mu.

@@ -272,8 +272,8 @@ func TestAutoIsOffWhereTunnelsCannotWork(t *testing.T) {
 		cfg.Link, cfg.Port, cfg.InProcess = "other", c.port, c.inProcess
 		d, err := New(cfg)
 		check(t, err)
-		if facts, err := d.Ensure(Auto); err != nil || facts != (Facts{}) || d.Unavailable() == nil {
-			t.Errorf("%s: %+v, %v; the reason is %v", name, facts, err, d.Unavailable())
+		if facts, err := d.Ensure(Auto); err != nil || facts != (Facts{}) {
+			t.Errorf("%s: %+v, %v", name, facts, err)
 		}
 		run(t, a.path, "! ip link show other")
 	}

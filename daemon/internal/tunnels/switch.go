@@ -21,23 +21,33 @@ type Switch struct {
 }
 
 // Ensure implements host.Tunnels.
-func (t Switch) Ensure(_ context.Context, on *bool) (end host.TunnelEnd, err error) {
-	mode := wireguard.Off
-	switch on = cmp.Or(on, t.Told); {
-	case on == nil && !t.LAN:
-		mode = wireguard.Auto
-	case on != nil && *on:
-		mode = wireguard.On
-	}
+func (t Switch) Ensure(_ context.Context, on *bool, exempt bool) (end host.TunnelEnd, err error) {
+	mode := t.mode(cmp.Or(on, t.Told), exempt)
 	if mode == wireguard.On && t.LAN {
 		return end, errors.New("the cluster's pods have LAN addresses, which WireGuard tunnels don't carry; disable it with `peer machine wireguard NAME off`")
 	}
 	facts, err := t.Device.Ensure(mode)
-	if err != nil || facts == (wireguard.Facts{}) {
-		return end, err
+	if err != nil {
+		return end, fmt.Errorf("%w; if you trust the network, `peer machine wireguard NAME off` sends pod traffic in clear", err)
+	}
+	if facts == (wireguard.Facts{}) {
+		return end, nil
 	}
 	if err := t.KeepPort(facts.Port); err != nil {
 		return end, fmt.Errorf("store the port of WireGuard: %w", err)
 	}
 	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU, Proof: t.Proof}, nil
+}
+
+// mode returns the device's mode. choice is that of a person, or nil.
+func (t Switch) mode(choice *bool, exempt bool) wireguard.Mode {
+	switch {
+	case choice != nil && *choice:
+		return wireguard.On
+	case choice != nil, t.LAN:
+		return wireguard.Off
+	case exempt:
+		return wireguard.Auto
+	}
+	return wireguard.On
 }

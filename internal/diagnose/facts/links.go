@@ -2,10 +2,8 @@ package facts
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -59,15 +57,6 @@ func (l *Links) checkLinks(context.Context) ([]finding.Finding, error) {
 
 	for _, id := range paths.Stalled() {
 		links.Stalled = append(links.Stalled, nameOf(id))
-	}
-
-	if why := l.Tunnels.Unavailable(); why != nil {
-		links.NoWireGuard, links.IsPortTaken = why.Error(), errors.Is(why, syscall.EADDRINUSE)
-		for _, m := range trust.Members() {
-			if m.ID != l.Self && !m.Removed {
-				links.Unencrypted = append(links.Unencrypted, m.Name)
-			}
-		}
 	}
 
 	var err error

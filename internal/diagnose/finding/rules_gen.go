@@ -30,7 +30,6 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"CPUBound", "A pod of a machine's busiest workload takes two thirds of a core or more. Only `why` shows that."}},
 	{"Machine", Doc{"LinkCarried", "The machine and another can't dial each other, so a third one carries their connections. " + "Both try the direct way every 20 seconds. A connection has one carrier at most. A machine carries up to 2,048, and a pair " + "needs about three."}},
 	{"Machine", Doc{"LinkOneWay", "The machine can't dial another, which calls back instead."}},
-	{"Machine", Doc{"LinkUnencrypted", "WireGuard is off by accident, for lack of the kernel's module or of a free port, so the pods' traffic is not encrypted."}},
 	{"Machine", Doc{"LinkWithoutTunnel", "Another machine is behind a NAT and has no tunnel to this one, so their pods can't reach each other."}},
 	{"Machine", Doc{"LinkWithoutUDP", "The machine's probes don't arrive at another by UDP, so they use the connection."}},
 	{"Machine", Doc{"PacketLoss", "A tenth or more of the probes between the machine and others are lost. Late answers don't count. It is a warning if that" + " holds for most of its paths."}},

@@ -78,7 +78,9 @@ func (NoTunnels) Tunnels() host.Tunnels { return noDevice{} }
 
 type noDevice struct{}
 
-func (noDevice) Ensure(context.Context, *bool) (host.TunnelEnd, error) { return host.TunnelEnd{}, nil }
+func (noDevice) Ensure(context.Context, *bool, bool) (host.TunnelEnd, error) {
+	return host.TunnelEnd{}, nil
+}
 
 // noData has no values and keeps no files, so it has none to prune.
 type noData struct{}

@@ -20,11 +20,6 @@ type Links struct {
 	NoUDP      []string // they can be dialed
 	NoTunnel   []string // they are behind the NAT of another place, and WireGuard is off at one end
 
-	// Unencrypted lists all other machines if WireGuard is off here although nobody has turned it off. NoWireGuard says why.
-	Unencrypted []string
-	NoWireGuard string
-	IsPortTaken bool
-
 	Misdirected []Misdirected
 
 	Stalled     []string // they are not connected: TCP connects, but handshakes time out

@@ -9,7 +9,6 @@ var LinksRules = rules.Set[Links]{
 	handshakeStalls,
 	linkCarried,
 	linkOneWay,
-	linkUnencrypted,
 	linkWithoutTunnel,
 	linkWithoutUDP,
 	packetLoss,

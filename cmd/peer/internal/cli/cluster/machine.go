@@ -140,8 +140,8 @@ func machineLabelCommand(c *command.Parts) *cobra.Command {
 
 const tunnelHelp = `Create or remove a machine's WireGuard device. With auto, the --wireguard flag of the machine's peer decides.
 
-With on, a peer whose kernel lacks WireGuard runs its own, which costs more processor time and pauses while the peer
-restarts.`
+It is on by default. A peer whose kernel lacks WireGuard runs its own, which costs more processor time and pauses while
+the peer restarts. With off, the machine's pod traffic is not encrypted.`
 
 func machineTunnelCommand(c *command.Parts) *cobra.Command {
 	const field = "spec.wireguard"

@@ -59,7 +59,7 @@ func (f *daemonFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.advertise, "advertise", "", "address that the other machines use (default: the source address of connections to them)")
 	fl.BoolVar(&f.cfg.SeparateShims, "separate-shims", false, "give each new container its own containerd shim, which takes more memory")
 	fl.StringSliceVar(&f.cfg.Registries, "plain-registry", nil, "registry hosts that are accessed without TLS")
-	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered, also --wireguard=false; default: on if the kernel has it)", func(s string) error {
+	fl.BoolFunc("wireguard", "encrypt pod traffic with WireGuard (remembered, also --wireguard=false; default: on)", func(s string) error {
 		on, err := strconv.ParseBool(s)
 		f.cfg.WireGuard = &on
 		return err
