@@ -10,16 +10,21 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-func TestMachinesThatFellBackToPlainLinksAreRecorded(t *testing.T) {
+func TestPlainLinksListsTheMachinesThatTheEarlierDefaultLeavesInClear(t *testing.T) {
 	c := kindtest.NewCluster()
-	tunnelled := kindtest.Machine("tunnelled", api.Fields{})
-	tunnelled.Results["wireguard"] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: api.Fields{"status.wireguard.key": `"K="`}}
-	c.All = []*lifecycle.Object{
-		tunnelled, kindtest.Machine("plain", api.Fields{}), kindtest.Machine("chosen", api.Fields{"spec.wireguard": "false"}),
+	c.All = []*lifecycle.Object{kindtest.Machine("plain", api.Fields{}), kindtest.Machine("chosen", api.Fields{"spec.wireguard": "false"})}
+	for _, device := range []string{"kernel", "process"} {
+		m := kindtest.Machine(device, api.Fields{})
+		m.Results["wireguard"] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: api.Fields{"status.wireguard.device": api.Str(device)}}
+		c.All = append(c.All, m)
+	}
+	if got := fmt.Sprint(plainLinks().Uses(c)); got != "[machine/process]" {
+		t.Errorf("after the upgrade: got %s, want the machine with the peer's device", got)
 	}
 
+	c.All = append(c.All, &lifecycle.Object{Key: Upgrade()})
 	if got := fmt.Sprint(plainLinks().Uses(c)); got != "[machine/plain]" {
-		t.Errorf("got %s, want only the machine plain", got)
+		t.Errorf("during the upgrade: got %s, want the machine without a device", got)
 	}
 }
 
