@@ -31,7 +31,7 @@ func (s *service) markCopy() {
 	}
 	if s.source.Extensions[copyMark] == true {
 		s.Project.note("%s is not the name that the files give the project, so it counts as a copy, and shares no names with other "+
-			"projects; write SERVICE.PROJECT, or set `name: %[1]s` in the file", s.source.Name)
+			"projects; write SERVICE.PROJECT, with x-admit there, or set `name: %[1]s` in the file", s.source.Name)
 	}
 }
 

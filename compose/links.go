@@ -162,7 +162,8 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 	})
 	if len(others) == 0 {
 		if len(shared) > 0 {
-			p.note("networks: no project that you may read shares one with this project; services of others have the names SERVICE.PROJECT")
+			p.note("networks: no project that you may read shares one with this project; to call a service of another, write " +
+				"SERVICE.PROJECT, and name this project in its x-admit")
 		}
 		return nil
 	}
@@ -231,7 +232,7 @@ func (p *Project) chooseLinks(ctx context.Context, c Cluster, n neighbourhood, o
 	}
 
 	for _, reason := range slices.Sorted(maps.Keys(refused)) {
-		p.note("networks: the project shares no names with %s (PROJECT/NETWORK), so write SERVICE.PROJECT; %s",
+		p.note("networks: the project shares no names with %s (PROJECT/NETWORK), so write SERVICE.PROJECT, with x-admit there; %s",
 			strings.Join(refused[reason], ", "), reason)
 	}
 	return links, nil

@@ -45,6 +45,7 @@ func (s *service) network() {
 	s.separation()
 	s.fixedAddresses()
 	s.names()
+	convertAdmissions(s)
 }
 
 // fixedAddresses omits the addresses that the service has in Docker's networks.

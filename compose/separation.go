@@ -86,7 +86,7 @@ func (s *service) separation() {
 
 	if s.separated {
 		s.admitClients(s.hostOf(written).Name)
-		s.note("the networks keep services apart, so they become Allows; a connection to or from another project needs one, too")
+		s.note("the networks keep services apart, so they become Allows; a connection to another project needs one, too")
 	}
 }
 

@@ -37,8 +37,10 @@ func (f *Follower) subscribe() {
 	f.subscriptions = []*subscription{
 		f.fences.subscribe(func() { // first, since pods and sites depend on it
 			f.pods.version = 0
+			f.borders.current = false
 			f.siteFilter.reread()
 		}),
+		f.borders.exemptions(func() { f.pods.version = 0 }),
 		f.pods,
 		f.services("Service", servicekind.Entry),
 		f.services("Deployment", deployment.Entry),
@@ -48,7 +50,7 @@ func (f *Follower) subscribe() {
 		keep("Machine", f.machines, func(o *lifecycle.Object) *lifecycle.Object { return o }),
 		keep("Pool", f.pools, func(o *lifecycle.Object) api.Fields { return o.Fields }),
 		f.host.takeovers(),
-		keep("Allow", f.allows, allow.Entry),
+		f.borders.outdatedBy(keep("Allow", f.allows, allow.Entry)),
 		keep("Secret", f.secrets, func(o *lifecycle.Object) map[string]string { return o.Fields.Map(secret.Values) }),
 		f.siteFilter.apply(keep("Site", f.served, siteEntry)),
 		pageSites, pageConfigs,
@@ -70,6 +72,7 @@ func (f *Follower) updatePod(k api.Key, o *lifecycle.Object) {
 	}
 
 	p := f.entry(o)
+	f.borders.exempt(&p, o, f.cfg.Self)
 	if p.ID == old.ID && p.Revision == old.Revision {
 		p.Template = old.Template // saves the hash when all pods are read again
 	} else if p.Parent != "" {

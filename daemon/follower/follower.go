@@ -50,6 +50,7 @@ type Follower struct {
 	pools         map[api.Key]api.Fields
 	allows        map[api.Key]policy.Allow
 	fences        fences
+	borders       borders
 	secrets       map[api.Key]map[string]string // references, by the names of the values
 	served        map[api.Key]site.Site
 	errorPages    errorPages
@@ -217,6 +218,9 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 			other, _ := c.BoundDown(pod)
 			return other != ""
 		}
+		if f.borders.begin(c.Cluster(nil)) {
+			f.pods.version = 0
+		}
 		for _, s := range f.subscriptions {
 			s.read(c.Changes)
 		}
@@ -230,6 +234,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	f.updateMachines(members)
 	f.departed = append(f.departed, addressesOf(f.directory, f.change.GonePods)...)
 	f.aliases.note(f.change)
+	f.borders.note(f.directory, f.change)
 	changed := hasObjects(f.change) || f.change.Synced != f.directory.Synced()
 	effect := f.directory.Update(f.change)
 	if changed && f.cfg.OnDirectory != nil {
@@ -246,6 +251,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	for _, d := range effect.Services {
 		f.leaving = append(f.leaving, leavers(d)...)
 	}
+	f.settleBorders()
 	failed := errors.Join(f.translate(), f.serveSites())
 	f.noteLeft(effect)
 	f.settleHostPorts()

@@ -16,6 +16,7 @@ import (
 
 // A pod calls an internal site on its own machine, which connects to the site's pods from its [netstack.MeshAddress]. So the Allows are
 // enforced in two halves: the caller's machine refuses forbidden calls, and the other end admits the machines of permitted callers.
+// The caller's machine alone closes projects to each other, since every project admits the machines.
 
 // mesh is a view of the internal sites. It is zero if there is none.
 type mesh struct {
@@ -23,6 +24,8 @@ type mesh struct {
 	pods      []service.Pod
 	// guarded holds the namespaces with Allows between pods.
 	guarded map[string]bool
+	// open holds the projects that an exemption keeps open.
+	open map[string]bool
 	// targets lists the pods behind the sites, sorted by the address that sites know.
 	targets []meshTarget
 	// first holds the own address of each pod, by its second.
@@ -35,6 +38,8 @@ type meshTarget struct {
 	at  netip.AddrPort
 	// allows includes all Allows between pods that lead to the pod.
 	allows []policy.Allow
+	// admissions lists those of the pod.
+	admissions []policy.Admission
 }
 
 func (t meshTarget) port() policy.Port {
@@ -84,16 +89,18 @@ func meshOf(f *Follower) (m mesh) {
 	}
 
 	m.pods, m.guarded, m.first = f.directory.Pods(), map[string]bool{}, map[netip.Addr]netip.Addr{}
-	destinations := labels.Index[api.Key]{}
-	for k, a := range f.allows {
+	allows, destinations := f.borders.admissions.Allows, labels.Index[int]{}
+	for i, a := range allows {
 		if a.Outside == nil {
-			m.guarded[a.Namespace] = true
-			destinations.AddSelector(k, labels.Terms(a.To.Namespace, a.To.Labels))
+			m.guarded[a.Namespace] = m.guarded[a.Namespace] || a.Guards()
+			destinations.AddSelector(i, labels.Terms(a.To.Namespace, a.To.Labels))
 		}
 	}
 
+	m.open = map[string]bool{}
 	owners := map[netip.Addr]service.Pod{}
 	for _, p := range m.pods {
+		m.open[p.Namespace] = p.OpenProject
 		owners[p.Address] = p
 		if second := f.directory.Second(p); second.IsValid() {
 			owners[second], m.first[second] = p, p.Address
@@ -105,10 +112,10 @@ func meshOf(f *Follower) (m mesh) {
 			continue
 		}
 
-		t := meshTarget{pod: p, at: at}
+		t := meshTarget{pod: p, at: at, admissions: f.borders.admissions.Of(p)}
 		for _, namespace := range []string{p.Namespace, policy.AnyNamespace} {
-			for _, k := range destinations.Selecting(labels.Terms(namespace, p.Labels)) {
-				t.allows = append(t.allows, f.allows[k])
+			for _, i := range destinations.Selecting(labels.Terms(namespace, p.Labels)) {
+				t.allows = append(t.allows, allows[i])
 			}
 		}
 		m.targets = append(m.targets, t)
@@ -121,7 +128,7 @@ func (m mesh) guards(namespace string) bool { return m.guarded[namespace] }
 func (m mesh) permits(from service.Pod, to meshTarget) bool {
 	refuses := func(namespace string) bool {
 		return m.guards(namespace) && !slices.ContainsFunc(to.allows, func(a policy.Allow) bool {
-			return a.Namespace == namespace && len(policy.Refusing([]policy.Allow{a}, from, to.pod, to.port())) == 0
+			return a.Namespace == namespace && a.Permits(from, to.pod, to.port())
 		})
 	}
 	return from.Key == to.pod.Key || (!refuses(from.Namespace) && !refuses(to.pod.Namespace))
@@ -130,6 +137,7 @@ func (m mesh) permits(from service.Pod, to meshTarget) bool {
 // describe sets the traits that internal sites need for a service's pods.
 func (m mesh) describe(pods *site.Pods) {
 	pods.Traits.Guarded = m.guards(pods.Service.Namespace)
+	pods.Traits.Closed = m.directory != nil && !m.open[pods.Service.Namespace]
 	for _, at := range slices.Concat(pods.At, pods.Traits.Fallback) {
 		if first, ok := m.first[at.Addr()]; ok {
 			if pods.Traits.First == nil {
@@ -155,6 +163,9 @@ func (m mesh) callers(machine string, own netip.Prefix) (list []site.Caller) {
 		for _, t := range m.targets {
 			if (c.Guarded || m.guards(t.pod.Namespace)) && m.permits(p, t) {
 				c.Permitted = append(c.Permitted, t.at)
+			}
+			if t.pod.Namespace != p.Namespace && policy.Admits(t.admissions, p, t.port()) {
+				c.Admitted = append(c.Admitted, t.at)
 			}
 		}
 		list = append(list, c)

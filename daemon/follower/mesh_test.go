@@ -35,6 +35,7 @@ func TestInternalSitesPermitTheSameCallsAsTheAllows(t *testing.T) {
 			f.allows[k] = policy.Allow{Key: k, From: drawSide.Draw(t, "from"), To: drawSide.Draw(t, "to")}
 			client := service.Pod{Key: api.Key{Namespace: drawNamespace.Draw(t, "namespace")}, Labels: drawLabels.Draw(t, "client")}
 
+			f.borders.admissions = f.admissions()
 			m := meshOf(f)
 			refusing := policy.Refusing(sorted(f.allows), client, server, m.targets[0].port())
 			if got := m.permits(client, m.targets[0]); got != (len(refusing) == 0) {

@@ -5,22 +5,31 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"time"
 
 	"starling.dev/starling/netstack/policy"
+	"starling.dev/starling/netstack/service"
 )
 
-// planLocked returns the policies that the cluster's Allows and forks require on this machine.
+// planLocked returns the policies that the cluster's projects, Allows and forks require on this machine.
 func (f *Follower) planLocked() policy.Plan {
-	machines := policy.Plan{Machines: f.roster.peers, Fences: f.planFences()}
+	plan := f.planAllows()
+	plan.Machines, plan.Fences = f.roster.peers, f.planFences()
+	plan.Borders, plan.Metadata = f.borders.plan, policy.MakeMetadata(f.borders.local, f.cfg.source)
+	return plan
+}
+
+// planAllows returns the part of the plan that follows from Allows.
+func (f *Follower) planAllows() policy.Plan {
 	if len(f.allows) == 0 {
-		return machines
+		return policy.Plan{}
 	}
-	allows, pods := sorted(f.allows), f.directory.Pods()
+	allows, pods := f.borders.admissions.Allows, f.directory.Pods()
 	limits := policy.MakeLimits(f.cfg.Self, pods, allows, f.cfg.source)
 
 	pods = withSeconds(f.directory, pods)
 	plan := policy.Make(f.cfg.Self, pods, allows)
-	plan.Machines, plan.Fences, plan.Limits = machines.Machines, machines.Fences, limits
+	plan.Limits = limits
 	meshOf(f).admit(&plan, f.cfg.Self)
 	plan.Close(f.host.entrances.Ports)
 
@@ -57,15 +66,41 @@ func (f *Follower) Guard(ctx context.Context) error {
 	return err
 }
 
-// FailedConnections returns the recent connections that this machine's policies have refused, those of its pods that got a
-// reset, and the current Allows.
-func (f *Follower) FailedConnections() (refused, reset []policy.Attempt, allows []policy.Allow, err error) {
+// listAgain is how often the kernel's connections are read while a local pod is exempt. Those that stay open leave no other record.
+const listAgain = time.Hour
+
+// FailedConnections returns the recent connections that have failed, or that have used an exemption.
+func (f *Follower) FailedConnections() (policy.Connections, error) {
 	refused, noRefused := f.policies.Refused()
 	reset, noReset := f.policies.Reset()
+	exempted, noExempted := f.policies.Exempted()
+	established, noEstablished := f.established()
 	outside, noOutside := f.policies.RefusedOutside()
 	f.cfg.identify(outside, f.directory)
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return append(refused, outside...), reset, sorted(f.allows), errors.Join(noRefused, noReset, noOutside)
+	return policy.Connections{
+		Refused: append(refused, outside...), Reset: reset, Exempted: append(exempted, established...), Admissions: f.borders.admissions,
+	}, errors.Join(noRefused, noReset, noExempted, noEstablished, noOutside)
+}
+
+// established returns the connections that were open within the last hour, if a local pod is exempt.
+func (f *Follower) established() ([]policy.Attempt, error) {
+	f.mu.Lock()
+	isNeeded := slices.ContainsFunc(f.borders.local, func(p service.Pod) bool { return p.OpenProject })
+	list, listed := f.borders.established, f.borders.listed
+	f.mu.Unlock()
+	if !isNeeded {
+		return nil, nil
+	}
+	if time.Since(listed) < listAgain {
+		return list, nil
+	}
+
+	list, err := f.policies.Established() // it may take seconds
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.borders.established, f.borders.listed = list, time.Now()
+	return list, err
 }

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -20,6 +21,8 @@ type roster struct {
 	aliasRange netip.Prefix
 	// peers lists the addresses at which the cluster's peers answer, sorted. It is replaced, and never modified.
 	peers []netip.Addr
+	// readers lists those that any machine admits to its metrics.
+	readers policy.Readers
 }
 
 // update computes the roster again, unless the objects are the same. An object that has changed is a new one.
@@ -45,6 +48,7 @@ func (r *roster) update(objects []*lifecycle.Object) {
 		}
 	}
 
+	r.readers = readersOf(present)
 	r.aliasRange = alias.Range(present)
 	aliases := netstack.MachineAliases(r.aliasRange, addresses)
 	for i := range r.entries {

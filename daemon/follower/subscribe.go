@@ -129,7 +129,7 @@ func (f *Follower) State() string {
 			b.WriteString("  " + line)
 		}
 	}
-	plan := f.planLocked().String()
+	plan := f.planLocked().String() + f.borders.plan.String()
 	if plan != "" {
 		b.WriteString("policies\n")
 	}

@@ -29,7 +29,8 @@ func Kind() lifecycle.Kind {
 var table = api.Table{
 	Name: "Allow", Plural: "allows", Namespaced: true, Aliases: []string{"networkpolicy", "networkpolicies", "netpol"}, Rules: rules,
 	Doc: "An Allow permits connections between pods. As soon as a namespace has one, its pods can only open and accept connections " +
-		"that an Allow of the namespace permits. A connection between two such namespaces needs an Allow in each. " +
+		"that an Allow of the namespace permits, or accept those that `admit` names. The other namespace must admit a connection, " +
+		"too, by an Allow or by `admit`. " +
 		"This includes clients outside the cluster, even through a host port, a Pool, or a Site on another machine: " +
 		"only `from: {namespace: \"*\"}` admits them. " +
 		"Pods can always use DNS, and their own machine can connect to them. " +

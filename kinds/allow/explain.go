@@ -126,7 +126,12 @@ func Hides(s *lifecycle.Scene, o *lifecycle.Object, port uint16) string {
 	}) {
 		return ""
 	}
-	return names(guards(s, o.Key.Namespace))
+
+	allows := guards(s, o.Key.Namespace)
+	if len(allows) == 0 || admits(s, o, AnyNamespace) {
+		return ""
+	}
+	return names(allows)
 }
 
 // Admit returns the remedy for a port that [Hides] has found.
@@ -237,7 +242,10 @@ func parts(s *lifecycle.Scene, from, to *lifecycle.Object) string {
 	for _, namespace := range []string{from.Key.Namespace, to.Key.Namespace} {
 		allows := guards(s, namespace)
 		permits := func(a *lifecycle.Object) bool { return selects(allowSide(a, "spec.to"), to) }
-		if len(allows) > 0 && !slices.ContainsFunc(guardsSelecting(s, namespace, "spec.from", from), permits) {
+		if len(allows) == 0 || slices.ContainsFunc(guardsSelecting(s, namespace, "spec.from", from), permits) {
+			continue
+		}
+		if namespace != to.Key.Namespace || !admits(s, to, from.Key.Namespace) {
 			return names(allows)
 		}
 	}

@@ -13,14 +13,14 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
-// ConnectionRefused is the code of a finding about connections that a machine has refused for lack of an Allow.
+// ConnectionRefused is the code of a finding about connections that a machine has refused for lack of an Allow or an admission.
 const ConnectionRefused = "ConnectionRefused"
 
 // Refusal is a connection between two pods that a machine has refused.
 type Refusal struct {
 	From, To service.Pod
 	Port     policy.Port
-	// Namespaces lists those that lack an Allow for it.
+	// Namespaces lists those that lack an Allow for it. If it is empty, the server's project does not admit the client.
 	Namespaces []string
 	Repeated   bool
 }
@@ -34,6 +34,11 @@ func (r Refusal) Finding(machine string) finding.Finding {
 	f := refusalAt(r.To.Key, r.From.Key, r.To.Key, r.Repeated, figures)
 	if r.From.Machine == machine {
 		f = refusalAt(r.From.Key, r.From.Key, r.To.Key, r.Repeated, figures)
+	}
+
+	if len(r.Namespaces) == 0 {
+		f.Remedy = finding.Advise("If it should connect, add %s, and apply that.", AdmitLine(r.To, r.From.Namespace))
+		return f
 	}
 
 	f.Remedy = finding.Advise("If it should connect, add or correct an Allow in namespace %s, with from: %s, to: %s and %s port %d.",
@@ -70,10 +75,13 @@ func refusalAt(end, from, to api.Key, repeated bool, figures map[string]string) 
 	}
 
 	port := fmt.Sprintf("%s port %s", strings.ToUpper(figures["protocol"]), figures["port"])
-	reason := "no Allow of namespace " + strings.ReplaceAll(figures["namespaces"], ",", " or of namespace ")
-	f.Sentence = fmt.Sprintf("%s permits connections from %s to its %s", reason, from, port)
+	reason := "no Allow of namespace " + strings.ReplaceAll(figures["namespaces"], ",", " or of namespace ") + " permits"
+	if figures["namespaces"] == "" {
+		reason = fmt.Sprintf("the project %s does not admit", to.Namespace)
+	}
+	f.Sentence = fmt.Sprintf("%s connections from %s to its %s", reason, from, port)
 	if end == from {
-		f.Sentence = fmt.Sprintf("%s permits its connections to %s of %s", reason, port, to)
+		f.Sentence = fmt.Sprintf("%s its connections to %s of %s", reason, port, to)
 		f = asCause(f)
 	}
 	return f
@@ -105,10 +113,6 @@ func refusedElsewhere(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.
 
 // mirrored returns the finding for the other end of each observed refusal.
 func mirrored(s *lifecycle.Scene) (list []finding.Finding) {
-	if len(s.Cluster.Objects(table.Name)) == 0 {
-		return nil
-	}
-
 	for o := range backend.Reporting(s, ConnectionRefused) {
 		for _, seen := range s.Observed(o.Key) {
 			if seen.Code != ConnectionRefused || seen.To == "" { // a connection to the outside has no other pod

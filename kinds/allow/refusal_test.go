@@ -14,9 +14,9 @@ func TestAdviceSaysWhenItOpensANamespace(t *testing.T) {
 		refusal allow.Refusal
 		warns   bool
 	}{
-		{allow.Refusal{From: labelled, To: labelled}, false},
-		{allow.Refusal{From: labelled}, true},
-		{allow.Refusal{To: labelled}, true},
+		{allow.Refusal{Namespaces: []string{"shop"}, From: labelled, To: labelled}, false},
+		{allow.Refusal{Namespaces: []string{"shop"}, From: labelled}, true},
+		{allow.Refusal{Namespaces: []string{"shop"}, To: labelled}, true},
 	} {
 		if got := c.refusal.Finding("m1").Remedy.Text; strings.Contains(got, "whole namespace") != c.warns {
 			t.Errorf("want a warning: %t; got %q", c.warns, got)

@@ -90,6 +90,7 @@ var own = append(podset.Own{
 		Doc: "Whether a pod may begin with empty spec.volumes beside others, because the program replicates its data, or its pods need " +
 			"none of each other's. Otherwise a second replica and spec.scaling are refused. It is not needed while the deployment has " +
 			"several replicas, nor for replicas whose volumes exist."},
+	service.AdmitField(),
 	{Path: "spec.perMachine", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether there is one pod on each machine that has the labels of spec.require and is not drained. These pods have no surge."},
 	{Path: "spec.rollback", Type: api.TypeDuration, Computed: "2m, or 0s for pods with volumes",
@@ -247,6 +248,7 @@ func rules(c *api.Catalog, f api.Fields, add api.Report) {
 	add.IntRange(f, "spec.surge", 0, MaxReplicas)
 	add.IntRange(f, "spec.unavailable", 0, MaxReplicas)
 	add.IntRange(f, FieldPercent, 0, 100)
+	service.CheckAdmit(f, add)
 	if loop := f.String("spec.scaling"); f.Has("spec.scaling") {
 		if err := api.CheckName(loop); err != nil {
 			add("spec.scaling", "%v", err)

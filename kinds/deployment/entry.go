@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
+	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
@@ -22,6 +23,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 	// After a rollback, a pod of the failed revision may stay until the others are ready. Sites should then skip it if it fails.
 	s.Judged = fields.DeploymentSpec(o.Fields).RollbackOnErrors() && !statusOf(o).Trial().HasFailure()
 	s.Next = statusOf(o).Loops().Deployment().Next()
+	s.Admit = o.Fields.Strings(servicekind.FieldAdmit)
 	ports, taken := pod.Ports(o.Fields), map[uint16]bool{}
 	for _, name := range slices.Sorted(maps.Keys(ports)) {
 		port := ports[name]

@@ -15,10 +15,13 @@ import (
 const Code = "Exempt"
 
 func explainer() lifecycle.Explainer {
+	exempt := finding.Doc{Code: Code, Means: "An object keeps a less safe default from before an upgrade."}
 	return lifecycle.Explainer{
-		Codes:    []finding.Doc{{Code: Code, Means: "An object keeps a less safe default from before an upgrade."}},
+		Codes:    append(finding.OfRules(KindName), exempt),
 		Findings: ofExemption,
 		Affects:  ofCovered,
+
+		Observed: true, Everywhere: true, // machines report the connections that use open-project
 	}
 }
 

@@ -25,7 +25,7 @@ type Topic struct {
 
 // Topics returns all topics.
 func Topics() []Topic {
-	return []Topic{plainLinks(), plainSites(), unnamedProxy()}
+	return []Topic{metadata(), openProject(), plainLinks(), plainSites(), unnamedProxy()}
 }
 
 // Use is something that relies on an earlier default.

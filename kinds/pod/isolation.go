@@ -20,6 +20,9 @@ import (
 // FieldMachineNames gives a pod in its machine's network the machine's host name, hosts file and resolv.conf.
 const FieldMachineNames = "spec.machineNames"
 
+// FieldMetadata lets a pod reach link-local addresses, and the metadata service of a cloud.
+const FieldMetadata = "spec.network.metadata"
+
 var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.add", Type: api.TypeStrings,
 		Doc: "Further capabilities, as in [NET_ADMIN], or [ALL]. By default, root has CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, NET_BIND_SERVICE, SETFCAP, SETGID, SETPCAP, SETUID and SYS_CHROOT."},
@@ -54,6 +57,9 @@ var isolationFields = []api.Field{
 			"addresses and name servers, and no Allow limits them. The pod's own address leads to the first 256 ports on which they " +
 			"listen, except on the loopback. These connections pass the machine's input firewall, and end when the peer restarts. A " +
 			"Service for such ports takes the role privileged."},
+	{Path: FieldMetadata, Type: api.TypeBool, Computed: "false", Since: features.Privacy,
+		Doc: "Whether the pod can connect to link-local addresses, and to the metadata services of clouds, which may hand out the " +
+			"machine's credentials. It takes the role privileged. The pod can always ask its own nameservers."},
 	{Path: "spec.sysctls.*", Type: api.TypeString,
 		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
@@ -251,7 +257,8 @@ func Weakened(f api.Fields) (list []string) {
 		"ulimits.rtprio", "cdi",
 	}
 	for _, at := range f.Paths() {
-		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) || (at == FieldAccess && hasClusterAccess(f)) ||
+		weak := at == "spec.host" || at == FieldMetadata || api.Match("spec.network.interfaces.*.attach", at) ||
+			(at == FieldAccess && hasClusterAccess(f)) ||
 			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
 		if weak && f[at] != "false" && f[at] != "[]" && !isHarmless(f, at) {
 			list = append(list, at+": "+f[at])

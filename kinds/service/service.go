@@ -58,7 +58,9 @@ var table = api.Table{
 			Doc: "Other namespaces with which this service shares names, as on a network of Docker. With shop/proxy, its pods and " +
 				"those of each service in shop find each other by their names without a dot, if both have the domain proxy. With shop " +
 				"alone, any common domain counts. A namespace's own names win, and a name that two others offer leads to neither. " +
-				"Allows still apply. A link that is new to the namespace takes the right to change both."},
+				"These pods also admit each other, unless Allows refuse that. A link that is new to the namespace takes the " +
+				"right to change both."},
+		AdmitField(),
 		{Path: "spec.pool", Type: api.TypeString,
 			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, " +
 				"if the pool has both. Pods see a client's address only on the machine that answers, and one of IPv4 behind the " +
@@ -91,6 +93,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	if len(f.Keys("spec.select")) == 0 {
 		add("spec.select", "a service needs at least one label to select its pods")
 	}
+	CheckAdmit(f, add)
 	ports := f.Keys("spec.ports")
 	if err := api.CheckName(f.String("spec.pool")); f.Has("spec.pool") && err != nil {
 		add("spec.pool", "%v", err)
@@ -142,7 +145,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 		s.Address, _ = netip.ParseAddr(o.Status().String("status.address"))
 	}
 	s.ID, s.Alias, s.Unready = o.ID, alias.Of(o), f.Bool("spec.unready")
-	s.Local = localNames(f)
+	s.Local, s.Admit = localNames(f), f.Strings(FieldAdmit)
 	s.Pool, s.External = PoolOf(o)
 	return s
 }

@@ -7,7 +7,16 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
-// Attempt is a connection that has failed.
+// Connections holds a machine's observations of connections, and the rules in force.
+type Connections struct {
+	// Refused lists those that the policies have refused, and Reset those of its pods that got a reset.
+	Refused, Reset []Attempt
+	// Exempted includes those that only the exemption of a project has admitted.
+	Exempted   []Attempt
+	Admissions Admissions
+}
+
+// Attempt is a connection that has failed, or that would have without an exemption.
 type Attempt struct {
 	From, To netip.Addr
 	Port     Port
@@ -17,6 +26,8 @@ type Attempt struct {
 	Outside bool
 	// Fenced is like Outside, for the fence of a fork. To may also be in the cluster.
 	Fenced bool
+	// Metadata is like Outside, for the [MetadataRanges].
+	Metadata bool
 }
 
 // Refusing returns the guarded namespaces of two pods that have no Allow for a connection between them, the client's first.
@@ -25,8 +36,8 @@ func Refusing(allows []Allow, from, to service.Pod, port Port) (namespaces []str
 		guarded, permitted := false, false
 		for _, a := range allows {
 			if a.Namespace == namespace && a.Outside == nil {
-				guarded = true
-				permitted = permitted || a.permits(from, to, port)
+				guarded = guarded || a.Guards()
+				permitted = permitted || a.Permits(from, to, port)
 			}
 		}
 		if guarded && !permitted {
@@ -36,7 +47,8 @@ func Refusing(allows []Allow, from, to service.Pod, port Port) (namespaces []str
 	return namespaces
 }
 
-func (a Allow) permits(from, to service.Pod, port Port) bool {
+// Permits reports whether an Allow between pods names a connection.
+func (a Allow) Permits(from, to service.Pod, port Port) bool {
 	return a.From.has(from) && a.To.has(to) && a.opens(port)
 }
 

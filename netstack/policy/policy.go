@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,10 +21,13 @@ const AnyNamespace = "*"
 type Side struct {
 	Namespace string // AnyNamespace for all
 	Labels    map[string]string
+	// Parent, if set, selects only the children of that object.
+	Parent string
 }
 
 func (s Side) has(p service.Pod) bool {
-	return (s.Namespace == AnyNamespace || s.Namespace == p.Namespace) && service.Match(s.Labels, p.Labels)
+	return (s.Namespace == AnyNamespace || s.Namespace == p.Namespace) && (s.Parent == "" || s.Parent == p.Parent) &&
+		service.Match(s.Labels, p.Labels)
 }
 
 // isAnyone reports whether the side includes everybody, also outside the cluster.
@@ -42,7 +46,12 @@ type Allow struct {
 	Ports    []Port // empty allows all ports
 	// Outside, if set, takes the place of To. Such an Allow limits the pods of From, and does not guard its namespace.
 	Outside *Outside
+	// OnlyOpens marks one of the [Openings]. It guards no namespace, but counts in a guarded one.
+	OnlyOpens bool
 }
+
+// Guards reports whether the Allow closes its namespace to the connections that no Allow names.
+func (a Allow) Guards() bool { return a.Outside == nil && !a.OnlyOpens }
 
 // Rule is an Allow with the addresses of the current pods.
 type Rule struct {
@@ -80,9 +89,12 @@ type Plan struct {
 	Limits Limits
 	// Fences is for the pods of forks.
 	Fences Fences
+	// Borders is nil on a machine without pods. Metadata has no effect then.
+	Borders  *Borders
+	Metadata Metadata
 }
 
-// Entrance is an IPv4 address with a port.
+// Entrance is an address with a port.
 type Entrance struct {
 	Address netip.Addr
 	Port
@@ -96,6 +108,8 @@ func Make(machine string, pods []service.Pod, allows []Allow) Plan {
 			guarded[a.Namespace] = append(guarded[a.Namespace], a)
 		}
 	}
+	maps.DeleteFunc(guarded, func(_ string, list []Allow) bool { return !slices.ContainsFunc(list, Allow.Guards) })
+
 	var p Plan
 	here := map[string]bool{}
 	for _, pod := range guardedPods(machine, pods, guarded) {
@@ -207,10 +221,10 @@ func (p Port) Compare(q Port) int {
 
 // Empty reports whether the plan has nothing to enforce.
 func (p Plan) Empty() bool {
-	return len(p.Pods) == 0 && len(p.Machines) == 0 && len(p.Limits.Pods) == 0 && p.Fences.Empty()
+	return len(p.Pods) == 0 && len(p.Machines) == 0 && len(p.Limits.Pods) == 0 && p.Fences.Empty() && p.Borders == nil
 }
 
-// String prints the plan, one line per object.
+// String prints the plan, one line per object, without Borders and Metadata.
 func (p Plan) String() string {
 	var b strings.Builder
 	if len(p.Machines) > 0 {

@@ -27,12 +27,12 @@ func TestPlan(t *testing.T) {
 		pod("shop", "new", "m1", ""), pod("lab", "probe", "m2", "fd00::9"), pod("open", "x", "m1", "fd00::8"),
 	}
 	allows := []Allow{
-		{Key: key("shop", "b"), From: Side{Namespace: "*"}, To: Side{"shop", map[string]string{"app": "web"}},
+		{Key: key("shop", "b"), From: Side{Namespace: "*"}, To: Side{Namespace: "shop", Labels: map[string]string{"app": "web"}},
 			Ports: []Port{{"udp", 53}, {"tcp", 81}, {"tcp", 443}, {"tcp", 80}}},
-		{Key: key("shop", "a"), From: Side{"shop", nil}, To: Side{"shop", map[string]string{"app": "db"}}},
-		{Key: key("shop", "nobody"), From: Side{"shop", map[string]string{"app": "none"}}, To: Side{"shop", nil}},
-		{Key: key("lab", "a"), From: Side{"lab", nil}, To: Side{"lab", nil}},
-		{Key: key("open", "outside"), From: Side{"open", nil}, To: Side{"open", nil}, Outside: &Outside{}},
+		{Key: key("shop", "a"), From: Side{Namespace: "shop"}, To: Side{Namespace: "shop", Labels: map[string]string{"app": "db"}}},
+		{Key: key("shop", "nobody"), From: Side{Namespace: "shop", Labels: map[string]string{"app": "none"}}, To: Side{Namespace: "shop"}},
+		{Key: key("lab", "a"), From: Side{Namespace: "lab"}, To: Side{Namespace: "lab"}},
+		{Key: key("open", "outside"), From: Side{Namespace: "open"}, To: Side{Namespace: "open"}, Outside: &Outside{}},
 	}
 	want := `pod fd00::1 namespace shop
 pod fd00::2 namespace shop

@@ -49,6 +49,27 @@ func (d *Directory) Linked(client Pod, name string) (list []Service) {
 	return list
 }
 
+// LinkedPairs returns the pairs of services in different namespaces that share their names, in no particular order. The first of
+// each has the link.
+func (d *Directory) LinkedPairs() (pairs [][2]Spec) {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+
+	for namespace, linking := range d.linkingTo {
+		for from := range linking {
+			if from.Namespace == namespace || len(d.fenced[namespace])+len(d.fenced[from.Namespace]) > 0 {
+				continue
+			}
+			for to := range d.servicesIn[namespace] {
+				if d.services[from].Local.linksTo(namespace, d.services[to].Local) {
+					pairs = append(pairs, [2]Spec{d.services[from].Spec, d.services[to].Spec})
+				}
+			}
+		}
+	}
+	return pairs
+}
+
 // SplitLink returns the parts of a link of the form NAMESPACE/DOMAIN. A link without a domain is for all of them.
 func SplitLink(link string) (namespace, domain string) {
 	namespace, domain, _ = strings.Cut(link, "/")

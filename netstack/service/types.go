@@ -60,6 +60,10 @@ type Pod struct {
 	// Fenced reports whether it belongs to a fork. Of the names outside the cluster, it may then look up only AllowedHosts.
 	Fenced       bool     `json:",omitempty"`
 	AllowedHosts []string `json:",omitempty"`
+	// OpenProject reports whether an exemption keeps its project open to all others.
+	OpenProject bool `json:",omitempty"`
+	// Metadata reports whether it may reach link-local and metadata addresses.
+	Metadata bool `json:",omitempty"`
 }
 
 // MatchHost reports whether one of [Pod.AllowedHosts] covers a name in lower case, without its last dot. A first * stands for any text.
@@ -123,6 +127,8 @@ type Spec struct {
 	Judged bool
 	// Next names the pods that the rollout of Parent is about to change. All services treat them as [Outdated].
 	Next []string
+	// Admit lists the other projects whose pods may connect to its pods. With *, everybody may.
+	Admit []string `json:",omitempty"`
 }
 
 // Selects reports whether the service selects a pod, ready or not.

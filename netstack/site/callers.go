@@ -25,18 +25,34 @@ type Caller struct {
 	Fenced bool `json:",omitempty"`
 	// Permitted lists the pods behind internal sites to which it may connect, sorted. It omits a pod if neither is guarded.
 	Permitted []netip.AddrPort `json:",omitempty"`
+	// Admitted lists the pods of closed projects behind internal sites that admit it, sorted. It omits those of its own project.
+	Admitted []netip.AddrPort `json:",omitempty"`
 }
 
-// reachable returns those of a service's pods to which the caller may connect. c is nil for a visitor from outside.
-func (c *Caller) reachable(pods []netip.AddrPort, traits Traits) []netip.AddrPort {
-	if c == nil || (!c.Guarded && !traits.Guarded) {
+// reachable returns those of a service's pods to which the visit may connect.
+func (v visit) reachable(pods []netip.AddrPort, traits Traits) []netip.AddrPort {
+	c := v.caller
+	if c == nil {
 		return pods
 	}
 
-	return slices.DeleteFunc(slices.Clone(pods), func(at netip.AddrPort) bool {
-		_, permitted := slices.BinarySearchFunc(c.Permitted, at, netip.AddrPort.Compare)
-		return !permitted
-	})
+	if c.Guarded || traits.Guarded {
+		pods = among(pods, c.Permitted)
+	}
+	if traits.Closed && v.site.Namespace != c.Namespace && !v.isLogin {
+		pods = among(pods, c.Admitted)
+	}
+	return pods
+}
+
+// among returns the pods that a sorted list has.
+func among(pods, sorted []netip.AddrPort) (list []netip.AddrPort) {
+	for _, at := range pods {
+		if _, has := slices.BinarySearchFunc(sorted, at, netip.AddrPort.Compare); has {
+			list = append(list, at)
+		}
+	}
+	return list
 }
 
 // callers finds callers by address.

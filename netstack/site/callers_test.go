@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 func TestInternalSiteServesOnlyCallers(t *testing.T) {
@@ -56,6 +57,26 @@ func TestInternalAndPublicSitesKeepTheirRequests(t *testing.T) {
 	} {
 		if s, _, ok := h.siteFor(c.host, c.sender, c.secure); ok != (c.want != "") || (ok && s.Name != c.want) {
 			t.Errorf("%+v: got %s, %v", c, s.Name, ok)
+		}
+	}
+}
+
+func TestAClosedProjectAdmitsOnlyItsCallersAndLogins(t *testing.T) {
+	pods := []netip.AddrPort{netip.MustParseAddrPort("[fd00::1]:80")}
+	visitBy := func(c Caller) visit { return visit{site: api.Key{Namespace: "shop"}, route: &Route{}, caller: &c} }
+	own, other := Caller{Key: api.Key{Namespace: "shop"}}, Caller{Key: api.Key{Namespace: "blog"}}
+
+	for name, tt := range map[string]struct {
+		visit visit
+		want  int
+	}{
+		"its own pod":     {visitBy(own), 1},
+		"another project": {visitBy(other), 0},
+		"an admitted one": {visitBy(Caller{Key: other.Key, Admitted: pods}), 1},
+		"a login":         {visitBy(own).authentication(routing.Forward{Namespace: "auth"}), 1},
+	} {
+		if got := tt.visit.reachable(pods, Traits{Closed: true}); len(got) != tt.want {
+			t.Errorf("%s reaches %v, want %d pods", name, got, tt.want)
 		}
 	}
 }

@@ -174,6 +174,7 @@ const authTimeout = 10 * time.Second
 func (v visit) authentication(f routing.Forward) visit {
 	route := Route{Path: "auth", Port: f.Port, Backends: []Backend{{f.Service, 1}}, Timeout: authTimeout, Retries: v.route.Retries}
 	v.site, v.route = api.Key{Kind: "Service", Namespace: f.Namespace, Name: f.Service}, &route
+	v.isLogin = true
 	return v
 }
 

@@ -50,7 +50,7 @@ type candidates func(v visit, service api.Key, traits Traits, tried []netip.Addr
 // regular returns the pods of the best class. It ignores pods that were tried or are refused.
 func (p *pods) regular(v visit, service api.Key, traits Traits, tried []netip.AddrPort) []netip.AddrPort {
 	all := p.endpoints(service, v.route.Port)
-	left := without(v.caller.reachable(all, traits), tried)
+	left := without(v.reachable(all, traits), tried)
 	left = preferOthers(left, p.breakers.skipped(v.key(), all, traits, p.now))
 	if len(traits.Far) == 0 {
 		return left
@@ -70,7 +70,7 @@ func (p *pods) regular(v visit, service api.Key, traits Traits, tried []netip.Ad
 // fallback returns the pods in doubt, except those that keep failing.
 func (p *pods) fallback(v visit, _ api.Key, traits Traits, _ []netip.AddrPort) []netip.AddrPort {
 	failing := p.breakers.paused(v.key(), p.now())
-	all := slices.Clone(v.caller.reachable(traits.Fallback, traits))
+	all := slices.Clone(v.reachable(traits.Fallback, traits))
 	return slices.DeleteFunc(all, func(at netip.AddrPort) bool { return failing[at] })
 }
 

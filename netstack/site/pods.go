@@ -20,7 +20,7 @@ import (
 // Errors of a request that no pod answered.
 var (
 	errNoPod   = errors.New("no pod of the service is ready")
-	errRefused = errors.New("no Allow permits this pod to connect to those of the route")
+	errRefused = errors.New("no Allow permits this pod to connect to those of the route, and their `admit` does not name its project")
 )
 
 const (
@@ -59,6 +59,7 @@ type visit struct {
 	client    netip.Addr    // the visitor's address, which selects the pod of a service with affinity
 	caller    *Caller       // nil unless the site is internal
 	errorPage *routing.Page // may be nil
+	isLogin   bool          // it goes to the service of forward authentication, which admits the site's calls
 }
 
 func (v visit) key() routeKey { return routeKey{v.site, v.route.Path} }

@@ -39,6 +39,8 @@ type Traits struct {
 	// the pods of internal sites need them.
 	Guarded bool                      `json:",omitempty"`
 	First   map[netip.Addr]netip.Addr `json:",omitempty"`
+	// Closed says that the pods admit only those callers of other projects that have them in [Caller.Admitted].
+	Closed bool `json:",omitempty"`
 	// Cohorts names groups of pods, of each of which at most half are skipped for their failures. The other pods are one group.
 	Cohorts map[netip.AddrPort]string `json:",omitempty"`
 	// Far holds the pods that get requests only when the others fail.

@@ -19,7 +19,7 @@ func diagnoseRules() []Rule {
 			"internal/diagnose/facts/files", "internal/diagnose/facts/quote", "internal/diagnose/rules/...",
 			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/stall", "internal/machine/standby", "internal/telemetry/usage",
-			"kinds/machine", "kinds/pod",
+			"kinds/machine", "kinds/pod", "kinds/exemption",
 			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",
 			"netstack/site", "netstack/wireguard", "oci", "oci/datadir", "oci/imagestore", "peer", "volumes", "kinds", "kinds/job",
 		}},

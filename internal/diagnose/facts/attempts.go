@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
@@ -22,12 +23,16 @@ const (
 	failuresPerMachine = 48
 )
 
-// checkConnections reports the connections of pods that the kernel has seen fail.
-func (n *Network) checkConnections(context.Context) (list []finding.Finding, err error) {
-	refused, reset, allows, err := n.FailedConnections()
-	attempts := slices.Concat(refused, slices.DeleteFunc(slices.Clone(reset), func(a policy.Attempt) bool { return !a.Repeated }))
+// checkConnections reports the connections of pods that the kernel has seen fail, and those that use an exemption.
+func (n *Network) checkConnections(context.Context) ([]finding.Finding, error) {
+	c, err := n.FailedConnections()
+	return append(n.checkFailures(c), n.checkExempted(c, time.Now())...), err
+}
+
+func (n *Network) checkFailures(c policy.Connections) (list []finding.Finding) {
+	attempts := slices.Concat(c.Refused, slices.DeleteFunc(slices.Clone(c.Reset), func(a policy.Attempt) bool { return !a.Repeated }))
 	if len(attempts) == 0 {
-		return nil, err
+		return nil
 	}
 	slices.SortFunc(attempts, compareAttempts)
 
@@ -43,8 +48,9 @@ func (n *Network) checkConnections(context.Context) (list []finding.Finding, err
 			continue
 		}
 
-		wasReset := from.Machine == n.Self() && slices.Contains(reset, a) // the client's machine reports that
-		for _, f := range network.AttemptRules.Judge(n.attemptOf(a, *from, owner(a.To), allows, wasReset)) {
+		// The client's machine reports a reset, unless its own rules have sent that.
+		wasReset := from.Machine == n.Self() && slices.Contains(c.Reset, a) && !slices.Contains(c.Refused, a)
+		for _, f := range network.AttemptRules.Judge(n.attemptOf(a, *from, owner(a.To), c.Admissions, wasReset)) {
 			if id := (failure{from.Key, cmp.Or(f.To, a.To.String()), a.Port}); !told[id] {
 				told[id] = true
 				count[from.Key]++
@@ -52,7 +58,7 @@ func (n *Network) checkConnections(context.Context) (list []finding.Finding, err
 			}
 		}
 	}
-	return list, err
+	return list
 }
 
 // compareAttempts puts repeated attempts first.
@@ -66,8 +72,8 @@ func compareAttempts(a, b policy.Attempt) int {
 	return 1
 }
 
-// attemptOf returns the facts of a failed connection. They have no refusal if the Allows permit it by now.
-func (n *Network) attemptOf(a policy.Attempt, from service.Pod, to service.Owner, allows []policy.Allow, wasReset bool) network.Attempt {
+// attemptOf returns the facts of a failed connection. They have no refusal if it is admitted by now.
+func (n *Network) attemptOf(a policy.Attempt, from service.Pod, to service.Owner, in policy.Admissions, wasReset bool) network.Attempt {
 	facts := network.Attempt{Machine: n.Self()}
 	resetBy := func(key api.Key, ports []uint16) *network.Reset {
 		slices.Sort(ports)
@@ -78,13 +84,22 @@ func (n *Network) attemptOf(a policy.Attempt, from service.Pod, to service.Owner
 	case a.Fenced:
 		facts.Fenced = n.fencedOf(a, from, to)
 
+	case a.Metadata:
+		if !from.Metadata {
+			facts.Metadata = &network.Metadata{
+				From: from.Key, FromCompose: allow.IsFromCompose(from), To: a.To, Protocol: a.Port.Protocol, Port: a.Port.Port,
+			}
+		}
+
 	case a.Outside:
-		if limiting := policy.Limiting(allows, from, a.To, a.Port); len(limiting) > 0 {
+		if limiting := policy.Limiting(in.Allows, from, a.To, a.Port); len(limiting) > 0 {
 			facts.Outside = &allow.OutsideRefusal{From: from, To: a.To, Port: a.Port, Limiting: limiting, Repeated: a.Repeated}
 		}
 
 	case to.Pod != nil:
-		if namespaces := policy.Refusing(allows, from, *to.Pod, a.Port); len(namespaces) > 0 && from.Key != to.Pod.Key {
+		namespaces := policy.Refusing(in.Allows, from, *to.Pod, a.Port)
+		isClosed := !to.Pod.OpenProject && !policy.Admits(in.Of(*to.Pod), from, a.Port)
+		if (isClosed || len(namespaces) > 0) && from.Key != to.Pod.Key {
 			facts.Refusal = &allow.Refusal{From: from, To: *to.Pod, Port: a.Port, Namespaces: namespaces, Repeated: a.Repeated}
 		} else if wasReset && to.Pod.Serving {
 			facts.Reset = resetBy(to.Pod.Key, slices.Collect(maps.Values(to.Pod.Ports)))

@@ -77,7 +77,7 @@ func TestWordsForRefusedConnectionsToTheOutside(t *testing.T) {
 	directory := service.NewDirectory()
 	directory.Update(service.Change{Pods: []service.Pod{
 		{Key: api.Key{Kind: "Pod", Namespace: "a", Name: "app"}, Machine: "m1", Address: client},
-		{Key: api.Key{Kind: "Pod", Namespace: "b", Name: "db"}, Machine: "m1", Address: other},
+		{Key: api.Key{Kind: "Pod", Namespace: "b", Name: "db"}, Machine: "m1", Address: other, OpenProject: true},
 	}})
 	https := policy.Port{Protocol: "tcp", Port: 443}
 	refused := []policy.Attempt{
@@ -104,7 +104,9 @@ func TestWordsForRefusedConnectionsToTheOutside(t *testing.T) {
 
 func judgeAttempts(t *testing.T, d *service.Directory, self string, in []policy.Allow, refused, reset []policy.Attempt) []*apiv1.Finding {
 	n := Network{Directory: d, Self: func() string { return self }}
-	n.FailedConnections = func() (_, _ []policy.Attempt, _ []policy.Allow, _ error) { return refused, reset, in, nil }
+	n.FailedConnections = func() (policy.Connections, error) {
+		return policy.Connections{Refused: refused, Reset: reset, Admissions: policy.NewAdmissions(in, nil, policy.Readers{})}, nil
+	}
 	list, err := n.checkConnections(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +121,7 @@ func clientAndServers(client, db, front netip.Addr) *service.Directory {
 			{Key: api.Key{Kind: "Pod", Namespace: "a", Name: "app"}, Machine: "m1", Address: client},
 			{
 				Key: api.Key{Kind: "Pod", Namespace: "b", Name: "db"}, Machine: "m2", Address: db,
-				Serving: true, Ports: map[string]uint16{"sql": 5432},
+				Serving: true, Ports: map[string]uint16{"sql": 5432}, OpenProject: true,
 			},
 		},
 		Services: []service.Spec{

@@ -27,8 +27,8 @@ const timeToListen = 5 * time.Second
 func (n *Network) checkPorts(ctx context.Context) (list []finding.Finding, _ error) {
 	self := n.Self()
 	resets := sync.OnceValue(func() []policy.Attempt {
-		_, reset, _, _ := n.FailedConnections() // checkConnections reports the error
-		return reset
+		c, _ := n.FailedConnections() // checkConnections reports the error
+		return c.Reset
 	})
 	routes := sync.OnceValue(func() routedPorts { return routedPortsOf(n.Proxy.Sites()) })
 

@@ -25,10 +25,12 @@ type Network struct {
 	Self      func() string // this machine's name
 
 	// FailedConnections returns the attempts that the kernel has recorded, and the policies in force.
-	FailedConnections func() (refused, reset []policy.Attempt, allows []policy.Allow, err error)
+	FailedConnections func() (policy.Connections, error)
 	// Pod returns the key of a pod, and its spec and status, if the core knows the pod.
 	Pod   func(ctx context.Context, id string) (api.Key, api.Fields, bool)
 	Awake func(podID string) bool
+
+	exempt exemptCalls
 }
 
 func (n *Network) checkPaths(context.Context) ([]finding.Finding, error) {

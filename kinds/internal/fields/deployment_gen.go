@@ -17,6 +17,8 @@ func (v DeploymentSpec) Replicas() int64              { return api.Fields(v).Int
 func (v DeploymentSpec) HasReplicas() bool            { return api.Fields(v).Has("spec.replicas") }
 func (v DeploymentSpec) Replicates() bool             { return api.Fields(v).Bool("spec.replicates") }
 func (v DeploymentSpec) HasReplicates() bool          { return api.Fields(v).Has("spec.replicates") }
+func (v DeploymentSpec) Admit() []string              { return api.Fields(v).Strings("spec.admit") }
+func (v DeploymentSpec) HasAdmit() bool               { return api.Fields(v).Has("spec.admit") }
 func (v DeploymentSpec) PerMachine() bool             { return api.Fields(v).Bool("spec.perMachine") }
 func (v DeploymentSpec) HasPerMachine() bool          { return api.Fields(v).Has("spec.perMachine") }
 func (v DeploymentSpec) Rollback() time.Duration      { return api.Fields(v).Duration("spec.rollback") }

@@ -380,6 +380,8 @@ func (v PodSpecNetwork) Interfaces() Map[PodSpecNetworkInterface] {
 func (v PodSpecNetwork) Routes() Map[PodSpecNetworkRoute] {
 	return Map[PodSpecNetworkRoute]{api.Fields(v), "spec.network.routes", newPodSpecNetworkRoute}
 }
+func (v PodSpecNetwork) Metadata() bool    { return api.Fields(v).Bool("spec.network.metadata") }
+func (v PodSpecNetwork) HasMetadata() bool { return api.Fields(v).Has("spec.network.metadata") }
 
 // PodSpecNetworkInterface reads spec.network.interfaces.*.
 type PodSpecNetworkInterface struct {

@@ -230,12 +230,17 @@ func (c *Content) write(conn *nftables.Conn, table *nftables.Table) error {
 		}
 	}
 	for _, r := range c.Rules {
-		conn.AddRule(&nftables.Rule{
-			Table: table, Chain: &nftables.Chain{Name: r.Chain, Table: table}, Exprs: r.Exprs,
-			UserData: userdata.AppendString(nil, userdata.TypeComment, r.Comment),
-		})
+		r.add(conn, table)
 	}
 	return nil
+}
+
+// add adds the rule to a transaction.
+func (r Rule) add(conn *nftables.Conn, table *nftables.Table) {
+	conn.AddRule(&nftables.Rule{
+		Table: table, Chain: &nftables.Chain{Name: r.Chain, Table: table}, Exprs: r.Exprs,
+		UserData: userdata.AppendString(nil, userdata.TypeComment, r.Comment),
+	})
 }
 
 func hash(text string) string {

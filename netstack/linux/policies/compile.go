@@ -39,7 +39,7 @@ func compile(cfg Config, p policy.Plan, hash string) *compiled {
 	c.addMachines(p)
 	c.addPeers(cfg)
 	c.addPods(p)
-	if len(p.Limits.Pods) > 0 || !p.Fences.Empty() {
+	if len(p.Limits.Pods) > 0 || !p.Fences.Empty() || p.Borders != nil {
 		c.addDNS()
 	}
 	c.addLimits(cfg, p)
@@ -171,6 +171,11 @@ func ipv6() []expr.Any { return nft.Family(unix.NFPROTO_IPV6) }
 // comesBy matches packets from a link whose name begins with link.
 func comesBy(link string) []expr.Any {
 	return nft.Meta(expr.MetaKeyIIFNAME, expr.CmpOpEq, []byte(link)...)
+}
+
+// comesByOneOf matches packets from the links in a set.
+func comesByOneOf(set string) []expr.Any {
+	return []expr.Any{&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: nft.First}, &expr.Lookup{SourceRegister: nft.First, SetName: set}}
 }
 
 // entranceIn matches IPv4 packets to an address, a protocol and a port of the set.

@@ -24,15 +24,21 @@
 //	chain fences    accepts open connections; tries the chain of a pod's fork; sends the rest from set fenced-links to chain fenced
 //	chain fence/N   accepts queries to the machine's DNS server, and tries the fork's chains outside/N/fence.…
 //	chain fenced    like chain limited, with the sets fenced4/… and fenced6/…
+//	chain borders   accepts open connections, machines, published ports, and each admission; then chain borders/closed
+//	sets borders/pods, borders/exempt, borders/published      all pods, those of exempt projects, and local published ports
+//	sets borders/from/G, borders/to/G, borders/ports/G        one of each for the group G
+//	chains borders/closed, borders/exempt      record a connection in the sets closed/… or exempt/…; one refuses it, one accepts it
+//	chain metadata  accepts open connections; sends the packets of pods to chain metadata/ranges
+//	chain metadata/ranges      accepts those of the sets metadata/links and metadata/nat64; sends closed ranges to metadata/refused
 //
-// Chain outgoing knows a pod by its link. What the NAT64 has translated, in the kernel or behind the TUN
+// Chains outgoing and metadata know a pod by its link. What the NAT64 has translated, in the kernel or behind the TUN
 // link, arrives on the NAT64's link instead, and is known by its IPv4 source.
 //
 // Pods don't use IPv4 among themselves. IPv4 packets from outside, to a host port or through the
 // NAT64, are checked before the NAT64 translates them, because most of them bypass the chains for
 // IPv6.
 //
-// A plan is written as a whole, in one transaction, so that there is no moment without rules. It is
-// written only if it differs from the kernel's. It applies to new connections; open connections
-// continue until they end.
+// A plan is written in one transaction, so that there is no moment without rules. If only its borders or its
+// metadata part have changed, as at the start of a pod, only the differences are written; otherwise the whole
+// table is. A plan applies to new connections; open connections continue until they end.
 package policies

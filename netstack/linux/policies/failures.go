@@ -113,22 +113,27 @@ func loadKey4() []expr.Any {
 	return append(addresses, nft.LoadPort(nft.Word2+1)...)
 }
 
-// Refused returns the TCP and UDP connections from within the cluster that the Allows have refused in the last two minutes,
-// in no order. A new plan starts with none.
-func (t *Table) Refused() ([]policy.Attempt, error) { return t.attempts(refusals) }
+// Refused returns the TCP and UDP connections from within the cluster that Allows or closed projects have refused in the last
+// two minutes, in no order. A plan that differs in more than its borders starts with none.
+func (t *Table) Refused() ([]policy.Attempt, error) {
+	byAllows, noAllows := t.attempts(refusals)
+	byProjects, noProjects := t.attempts(closedRecord)
+	return append(byAllows, byProjects...), errors.Join(noAllows, noProjects)
+}
 
 // Reset is like Refused, for the TCP connections of this machine's pods that anything in the cluster has refused, and those that its
 // pods have refused.
 func (t *Table) Reset() ([]policy.Attempt, error) { return t.attempts(resets) }
 
-// RefusedOutside is like Refused, for the connections of limited pods to the outside, and those that fences have refused. The source
-// of an IPv4 connection is the pod's address behind this machine.
+// RefusedOutside is like Refused, for the connections of limited pods to the outside, those that fences have refused, and those to
+// metadata addresses. The source of an IPv4 connection is the pod's address behind this machine.
 func (t *Table) RefusedOutside() (all []policy.Attempt, err error) {
-	for _, record := range []string{limited6, limited4, fenced6, fenced4} {
+	for _, record := range []string{limited6, limited4, fenced6, fenced4, metadata6, metadata4} {
 		list, failed := t.attempts(record)
 		for _, a := range list {
 			a.Outside = record == limited6 || record == limited4
-			a.Fenced = !a.Outside
+			a.Fenced = record == fenced6 || record == fenced4
+			a.Metadata = record == metadata6 || record == metadata4
 			all = append(all, a)
 		}
 		err = errors.Join(err, failed)

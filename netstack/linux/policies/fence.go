@@ -28,7 +28,8 @@ func (c *compiled) addFences(cfg Config, fences policy.Fences) {
 		return
 	}
 
-	c.addRefusing(fencedChain, fenced6, fenced4, "that leaves a fork")
+	c.addChain(fencedChain)
+	c.addRefusal(fencedChain, fenced6, fenced4, "that leaves a fork")
 	c.addBase(fencesChain, nftables.ChainHookPrerouting, beforeNAT-1) // so a connection that both refuse is recorded here
 	c.addRule(fencesChain, "open connections stay", isOpen(), verdict(expr.VerdictAccept, ""))
 
@@ -43,10 +44,7 @@ func (c *compiled) addFences(cfg Config, fences policy.Fences) {
 		elements = append(elements, nftables.SetElement{Key: linkName(link)})
 	}
 	c.addSet(fencedSet, nftables.TypeIFName, elements)
-	isFenced := []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: nft.First}, &expr.Lookup{SourceRegister: nft.First, SetName: fencedSet},
-	}
-	c.addRule(fencesChain, "refuse the rest", isFenced, verdict(expr.VerdictJump, fencedChain))
+	c.addRule(fencesChain, "refuse the rest", comesByOneOf(fencedSet), verdict(expr.VerdictJump, fencedChain))
 }
 
 // addFence adds the chain that accepts what one fence permits, and the rules that send the packets of its pods there.

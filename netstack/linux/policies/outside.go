@@ -33,7 +33,8 @@ func (c *compiled) addLimits(cfg Config, p policy.Plan) {
 	}
 
 	c.addInside(cfg, len(p.Beyond) > 0)
-	c.addRefusing(limitChain, limited6, limited4, "to the outside that no Allow names")
+	c.addChain(limitChain)
+	c.addRefusal(limitChain, limited6, limited4, "to the outside that no Allow names")
 
 	for _, r := range p.Limits.Rules {
 		c.addOutsideRule(r)
@@ -61,9 +62,8 @@ func (c *compiled) addDNS() {
 	c.addSet(dnsSet, portType(), portElements(dns))
 }
 
-// addRefusing adds a chain that notes each connection in the record of its family, and refuses it.
-func (c *compiled) addRefusing(chain, record6, record4, why string) {
-	c.addChain(chain)
+// addRefusal adds the rules to a chain that note each connection in the record of its family, and refuse it.
+func (c *compiled) addRefusal(chain, record6, record4, why string) {
 	c.addRecord(chain, record6, familyIPv6, loadKey(nft.Source6, nft.Destination6, nft.Port))
 	c.addRecord(chain, record4, familyIPv4, loadKey4())
 	c.refuse(chain, why)
@@ -152,9 +152,17 @@ func toAddress(a netip.Addr) []expr.Any { return toRange(netip.PrefixFrom(a, a.B
 
 // toRange matches the packets to a range of either family.
 func toRange(p netip.Prefix) []expr.Any {
-	family, offset := ipv6(), uint32(nft.Destination6)
 	if p.Addr().Is4() {
-		family, offset = nft.Family(unix.NFPROTO_IPV4), nft.Destination4
+		return inRange(nft.Destination4, p)
+	}
+	return inRange(nft.Destination6, p)
+}
+
+// inRange matches the packets of a range's family whose address at an offset is in it.
+func inRange(offset uint32, p netip.Prefix) []expr.Any {
+	family := ipv6()
+	if p.Addr().Is4() {
+		family = nft.Family(unix.NFPROTO_IPV4)
 	}
 
 	if p.Bits() == 0 {

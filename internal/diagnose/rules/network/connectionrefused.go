@@ -8,8 +8,8 @@ import (
 
 var connectionRefused = rules.Rule[Attempt]{
 	Kind: "Allow", Code: allow.ConnectionRefused,
-	Means: "The Allows have refused a pod's connection in the last 2 minutes. Both ends have the finding, if both are pods. A " +
-		"repeated refusal is a warning within the client's namespace.",
+	Means: "The Allows, or a closed project, have refused a pod's connection in the last 2 minutes. Both ends have the finding, if " +
+		"both are pods. A repeated refusal is a warning within the client's namespace.",
 	Judge: func(a Attempt) []finding.Finding {
 		switch {
 		case a.Refusal != nil:

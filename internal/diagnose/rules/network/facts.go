@@ -83,6 +83,29 @@ type Attempt struct {
 	Outside *allow.OutsideRefusal
 	Reset   *Reset
 	Fenced  *Fenced
+	// Metadata is for a link-local or metadata address.
+	Metadata *Metadata
+}
+
+// Metadata is a refused connection to a link-local or metadata address.
+type Metadata struct {
+	From        api.Key
+	FromCompose bool
+	To          netip.Addr
+	Protocol    string
+	Port        uint16
+}
+
+// OpenProject holds the connections to a machine's pods that only the exemption of their project has admitted.
+type OpenProject struct {
+	Exemption api.Key
+	Calls     []Call
+}
+
+// Call is a connection between two workloads. Line says how the server would admit it; see [allow.AdmitLine].
+type Call struct {
+	From, To, Protocol, Line string
+	Port                     uint16
 }
 
 // Fenced is a connection that the fence of a fork has refused. To is an object or an address, and Exit the value of --allow for it.

@@ -8,6 +8,7 @@ import "starling.dev/starling/internal/diagnose/rules"
 var AttemptRules = rules.Set[Attempt]{
 	connectionRefused,
 	fencedConnection,
+	metadataRefused,
 	noSuchPort,
 }
 
@@ -23,6 +24,11 @@ var LookupsRules = rules.Set[Lookups]{
 	nameLacksIPv4,
 	nameNotFound,
 	namesUsed,
+}
+
+// OpenProjectRules holds the rules over [OpenProject].
+var OpenProjectRules = rules.Set[OpenProject]{
+	exemptionUsed,
 }
 
 // PoolAddressRules holds the rules over [PoolAddress].

@@ -12,4 +12,5 @@ func TestRules(t *testing.T) {
 	rulestest.Run(t, AttemptRules)
 	rulestest.Run(t, ConnectionsRules)
 	rulestest.Run(t, PoolAddressRules)
+	rulestest.Run(t, OpenProjectRules)
 }
