@@ -31,6 +31,8 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.List("192.0.2.0/24", "namespace/ops")
 	case "spec.network.portRanges":
 		return api.List("10000-10002", "30000-30001:2000-2001")
+	case "spec.protocols":
+		return api.List("10001/udp", "10000-10002/tcp")
 	case "imagePort":
 		return api.Str("from-the-image")
 	case "spec.hostname":
@@ -146,11 +148,19 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 	return obeyRules(t, k, f)
 }
 
+// fitProtocols removes the protocols of a spec without the range that they name.
+func fitProtocols(f api.Fields) {
+	if !f.Has("spec.network.portRanges") {
+		delete(f, "spec.protocols")
+	}
+}
+
 // obeyRules changes the drawn fields so that they obey the rules of their kind.
 func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 	for _, container := range f.Keys("spec.updated") {
 		f[api.Child("spec.updated", container)] = `"a:1@sha256:1"`
 	}
+	defer fitProtocols(f)
 	switch k.Name {
 	case "Pod":
 		fitTogether(t, f, "spec")

@@ -59,7 +59,7 @@ func TestValidateMerges(t *testing.T) {
 			"whenStarted, bindsTo, restart, maxRestarts, " +
 			"stop, onLoss, grace, network, runtime, " +
 			"labels, host, sysctls, hostname, machineNames, extraHosts, disposable, exclude, access, sleep, oneOff, oneOffPins, " +
-			"updated, volumes",
+			"protocols, updated, volumes",
 			with(base, "spec.futures", "1")},
 		{"a path spelled in two ways", `spec.labels."a": write this path as spec.labels.a`,
 			with(base, `spec.labels."a"`, api.Str("x"))},

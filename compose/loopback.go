@@ -92,6 +92,7 @@ func (p *Project) yieldLoopbackPorts(ctx context.Context, c Cluster) error {
 				continue
 			}
 			maps.DeleteFunc(f, func(path, _ string) bool { return api.Match("spec.containers.*.loopbackPorts."+port.Name, path) })
+			dropProtocols(f)
 			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.ports: port %d is not published on %s, since %d is taken by %s; "+
 				"choose another, or use `peer forward`", key.Name, port.Pod, localhost, port.Host, holder))
 		}

@@ -29,7 +29,8 @@ func mappingOf(p types.ServicePortConfig) (m mapping, ok bool) {
 
 // ports converts `ports`. The loader has split ranges into single ports, of which a spec can't hold thousands.
 func (s *service) ports() {
-	all := s.publishable(take(&s.in.Ports))
+	written := take(&s.in.Ports)
+	all := s.publishable(written)
 	inRange := s.publishRanges(all)
 	for _, p := range all {
 		if m, ok := mappingOf(p); ok && inRange[m] {
@@ -38,6 +39,7 @@ func (s *service) ports() {
 			s.publish(p)
 		}
 	}
+	nameProtocols(s, written, all, inRange)
 	s.refuseCrowding()
 	s.noteClusterPorts(all, inRange)
 }
@@ -130,23 +132,6 @@ func (s *service) noteClusterPorts(all []types.ServicePortConfig, inRange map[ma
 // nearby is added to a port of the cluster to suggest another one.
 const nearby = 10
 
-// noteOtherProtocol reports a range that is published for one protocol only, since it takes the ports of both.
-func (s *service) noteOtherProtocol(all []types.ServicePortConfig, run []mapping) {
-	first, last := run[0].host, run[len(run)-1].host
-	count := map[string]int{} // of ports, by protocol
-	for _, p := range all {
-		if m, ok := mappingOf(p); ok && first <= m.host && m.host <= last {
-			count[cmp.Or(strings.ToLower(p.Protocol), "tcp")]++
-		}
-	}
-	for _, protocol := range []string{"tcp", "udp"} {
-		if count[protocol] < len(run) {
-			s.note("%s takes the ports %d-%d for %s, too: other computers won't reach a program that later listens on one of them",
-				s.in.Name, first, last, strings.ToUpper(protocol))
-		}
-	}
-}
-
 // mappingsOf returns the mappings of the ports in order, each once.
 func mappingsOf(all []types.ServicePortConfig) (list []mapping) {
 	for _, p := range all {
@@ -169,7 +154,6 @@ func (s *service) publishRanges(all []types.ServicePortConfig) map[mapping]bool 
 		}
 		if n >= minRange {
 			ranges = append(ranges, s.claimRange(list[:n], inRange))
-			s.noteOtherProtocol(all, list[:n])
 		}
 		list = list[n:]
 	}

@@ -24,9 +24,8 @@ func TestPortsThatSurpriseGetANote(t *testing.T) {
 		`"7946:80", "7946:80/udp"`: `a can't run on a machine where the cluster's peer has port 7946, as it does by default; ` +
 			`publish another port, as in "7956:80"`,
 		`"51800-51999:51800-51999", "51800-51999:51800-51999/udp"`: "the range of a leaves out port 51820, which is for the cluster's tunnel",
-		`"10000-10200:10000-10200/udp"`: "a takes the ports 10000-10200 for TCP, too: " +
-			"other computers won't reach a program that later listens on one of them",
-		`"51821:51820/udp"`: "",
+		`"10000-10200:10000-10200/udp"`:                            "",
+		`"51821:51820/udp"`:                                        "",
 	} {
 		p := converts(t, "a: {image: a, ports: ["+ports+"]}", nil)
 		if got := strings.Join(p.Notes, "\n"); got != want {

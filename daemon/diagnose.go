@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/daemon/internal/withdrawal"
@@ -59,6 +60,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		},
 		Usage: &facts.Usage{Meter: d.meter, HistoryDir: filepath.Join(d.cfg.Data, history.Dir)},
 
+		Firewall:  &facts.Firewall{Core: d.core, Kernel: d.network, Address: d.facts.Address.Load},
 		Deadlines: &facts.Deadlines{Core: d.core, Volumes: d.volumes, LastUse: d.mesh.TokenUses.Last},
 
 		Faults:   facts.FaultCheck(faults, d.pressure.Changed(), d.containerd != nil),
@@ -75,6 +77,7 @@ func (d *Daemon) newDoctor(links *facts.Links) *facts.Doctor {
 	ports := &facts.Ports{
 		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Tunnels: d.tunnels, Directory: d.follower.Directory(),
 		Self: d.name, Address: d.facts.Address.Load, PodPrefix: d.facts.PodPrefix, Open: d.follower.OpenPorts, CheckSync: checkSync,
+		Guards:  func() bool { return follower.HasGuardedPorts(d.follower) },
 		Metrics: func() machine.Metrics { return d.metrics.Settings() }, // the port is built later
 	}
 	return &facts.Doctor{Kernel: d.network, Ports: ports, Links: links, Proxy: d.follower, AppArmor: d.apparmor, Names: d.names}

@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
+	"starling.dev/starling/netstack/relay"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -48,6 +49,9 @@ func (d *Daemon) followerConfig() follower.Config {
 		Listening:   d.inventory.SetListening,
 		Answering:   d.inventory.SetPoolAddresses,
 		SitesSocket: site.Socket(d.cfg.Socket),
+		SeparateVisitors: func(podID string, separate bool) {
+			_ = relay.SeparateVisitors(d.network.NamespacePath(podID), separate) // a pod without a network gets it when it is connected
+		},
 		TunnelPort: func() uint16 {
 			facts, _ := d.tunnels.Facts() // zero without a device
 			return facts.Port

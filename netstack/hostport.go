@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// HostPort is a port of the machine that forwards to a pod on the same machine, over TCP and UDP.
+// HostPort is a port of the machine that forwards to a pod.
 type HostPort struct {
 	Host uint16     // on the machine
 	Pod  netip.Addr // the pod's IPv6 address
@@ -16,6 +16,20 @@ type HostPort struct {
 	Remote bool
 	// InRange is true for a port of a range. Those don't answer at the loopback addresses, where each would need sockets.
 	InRange bool
+	// Only is the port's protocol, or "" if it has both TCP and UDP.
+	Only string
+	// PassesFirewall is true if the machine's input rules don't apply to the port.
+	PassesFirewall bool
+	// LooksLocal is true if a Remote pod sees clients under the machine's address, in place of its [VisitorAddress].
+	LooksLocal bool
+}
+
+// Protocols returns the protocols that the port is open for.
+func (p HostPort) Protocols() []string {
+	if p.Only != "" {
+		return []string{p.Only}
+	}
+	return []string{ProtocolTCP, ProtocolUDP}
 }
 
 // String prints "host port 80 to [fd00::1]:8080 and 10.63.0.7:8080".
@@ -26,6 +40,15 @@ func (p HostPort) String() string {
 	}
 	if p.Remote {
 		s += " on another machine"
+	}
+	if p.Only != "" {
+		s += ", for " + p.Only
+	}
+	if p.PassesFirewall {
+		s += ", past the firewall"
+	}
+	if p.Remote && p.LooksLocal {
+		s += ", from this machine's address"
 	}
 	return s
 }

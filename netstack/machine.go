@@ -98,7 +98,7 @@ func machineSysctls(m Machine) []Sysctl {
 	}
 	s = append(s, Sysctl{claims.NoLoopback6, "0"}, Sysctl{claims.Forwarding6, "1"})
 	if m.IPv4.IsValid() {
-		s = append(s, Sysctl{claims.Forwarding4, "1"})
+		s = append(s, Sysctl{claims.Forwarding4, "1"}, Sysctl{claims.LoopbackFilter4, "2"})
 	}
 	if !m.LAN.IsValid() {
 		return s

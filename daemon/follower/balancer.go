@@ -181,7 +181,7 @@ func (f *Follower) balance(ctx context.Context, all, mine []netip.Addr) error {
 	if len(mine) > 0 {
 		b.holder.Expect(f.heldByOthers())
 	}
-	return errors.Join(f.table.SetExternal(all), b.holder.Set(mine))
+	return errors.Join(f.table.SetExternal(all, f.lookingLocal()...), b.holder.Set(mine))
 }
 
 // answersFor decides whether this machine answers for an address. If it is the second candidate, answersFor

@@ -52,6 +52,8 @@ type Config struct {
 	Scope string
 	// PodNAT64 returns the IPv4 addresses from which the NAT64 sends a pod's packets, or nil if it does not serve the pod. Optional.
 	PodNAT64 func(podID string) []netip.Addr
+	// SeparateVisitors receives [Follower.SeparatesVisitors] for each connected pod, after the exemptions have changed. Optional.
+	SeparateVisitors func(podID string, separate bool)
 	// LeadIPv4 makes the NAT64 forward IPv4 to these targets and no others. It returns the IPv4 address of each.
 	LeadIPv4 func([]netip.Addr) (map[netip.Addr]netip.Addr, error)
 	// SetAliases receives the second address of each IPv4 alias, and the range of new aliases. Optional.

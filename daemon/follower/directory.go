@@ -50,6 +50,7 @@ func (f *Follower) subscribe() {
 		keep("Machine", f.machines, func(o *lifecycle.Object) *lifecycle.Object { return o }),
 		keep("Pool", f.pools, func(o *lifecycle.Object) api.Fields { return o.Fields }),
 		f.host.takeovers(),
+		f.host.kept.subscribe(),
 		f.borders.outdatedBy(keep("Allow", f.allows, allow.Entry)),
 		keep("Secret", f.secrets, func(o *lifecycle.Object) map[string]string { return o.Fields.Map(secret.Values) }),
 		f.siteFilter.apply(keep("Site", f.served, siteEntry)),

@@ -225,6 +225,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 			s.read(c.Changes)
 		}
 		unneeded := f.stopping.review(f.updatePod)
+		f.readKeptPorts(c.Cluster(nil))
 		f.change.GoneServices = append(f.change.GoneServices, unneeded...)
 		f.synced, members = c.Synced(), c.Members()
 	})
@@ -255,6 +256,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	failed := errors.Join(f.translate(), f.serveSites())
 	f.noteLeft(effect)
 	f.settleHostPorts()
+	f.tellRelays()
 	failed = errors.Join(failed, f.look(ctx))
 	if err := f.apply(ctx, effect); err != nil {
 		f.inStep = false

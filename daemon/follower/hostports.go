@@ -16,7 +16,7 @@ import (
 )
 
 // hostPortsOf returns the ports of this machine that lead to a pod connected here. Their IPv4 addresses are not set.
-func (f *Follower) hostPortsOf(o *lifecycle.Object) (list []netstack.HostPort) {
+func (f *Follower) hostPortsOf(o *lifecycle.Object) []netstack.HostPort {
 	if o.Results["network"].Executor != f.cfg.Self {
 		return nil
 	}
@@ -24,10 +24,7 @@ func (f *Follower) hostPortsOf(o *lifecycle.Object) (list []netstack.HostPort) {
 	if err != nil {
 		return nil
 	}
-	for _, p := range pod.ConnectedPorts(o) {
-		list = append(list, netstack.HostPort{Host: p.Host, Pod: address, Port: p.Pod, InRange: p.Name == ""})
-	}
-	return list
+	return f.host.kept.portsTo(o, address, pod.ConnectedPorts(o))
 }
 
 // hostPorts holds the pods of the cluster that ask for host ports, and what follows from them.
@@ -41,6 +38,7 @@ type hostPorts struct {
 	stale    bool // a pod changed after wanted and led were computed
 	// closed holds the configs that keep the ports of their namespaces closed. The pods keep their reservations.
 	closed map[api.Key]bool
+	kept   keptPorts
 	// entrances is the desired content of the kernel's table.
 	entrances netstack.Entrances
 	looked    time.Time         // when this machine's programs were last checked
@@ -171,10 +169,12 @@ func (f *Follower) published() (list []netstack.HostPort) {
 		taken[p.Host] = true
 	}
 	for _, to := range f.publishers() {
-		for _, p := range pod.HostPorts(f.host.pods[to.Key].Fields) {
+		o := f.host.pods[to.Key]
+		for _, p := range f.host.kept.portsTo(o, to.Address, pod.HostPorts(o.Fields)) {
 			if !taken[p.Host] && f.host.used[p.Host] == "" {
 				taken[p.Host] = true
-				list = append(list, netstack.HostPort{Host: p.Host, Pod: to.Address, Port: p.Pod, Remote: true, InRange: p.Name == ""})
+				p.Remote = true
+				list = append(list, p)
 			}
 		}
 	}

@@ -1,6 +1,11 @@
 package follower
 
-import "starling.dev/starling/netstack/linux"
+import (
+	"slices"
+
+	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/linux"
+)
 
 // Holder returns the part that answers for the addresses of pools.
 func (f *Follower) Holder() *linux.Holder { return f.balancer.holder }
@@ -17,4 +22,11 @@ func (f *Follower) OpenPorts() (sites []uint16, forwards bool) {
 		forwards = forwards || o.Fields.Bool("spec.network.publish")
 	}
 	return sites, (forwards && len(f.machines) > 1) || len(f.pools) > 0
+}
+
+// HasGuardedPorts reports whether a host port of this machine obeys its firewall.
+func HasGuardedPorts(f *Follower) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.ContainsFunc(f.host.entrances.Ports, func(p netstack.HostPort) bool { return !p.PassesFirewall })
 }

@@ -47,6 +47,7 @@ func explainer() lifecycle.Explainer {
 		}, updateCodes...),
 		ByExecutor: []string{
 			CodeScaleAtMax, CodeLoadUnknown, CodeNotJudged, update.CodeAvailable, update.CodeBlocked, update.CodeFailed, update.CodePaused,
+			pod.PortFirewalled,
 		},
 		Findings: findings,
 		Cause:    cause,

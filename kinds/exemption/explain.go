@@ -15,7 +15,7 @@ import (
 const Code = "Exempt"
 
 func explainer() lifecycle.Explainer {
-	exempt := finding.Doc{Code: Code, Means: "An object keeps a less safe default from before an upgrade."}
+	exempt := finding.Doc{Code: Code, Means: "An object keeps a less safe default from before an upgrade or a takeover."}
 	return lifecycle.Explainer{
 		Codes:    append(finding.OfRules(KindName), exempt),
 		Findings: ofExemption,
@@ -99,6 +99,6 @@ func (t Topic) notice(key api.Key, entries []string) finding.Finding {
 	remedy.Text = t.Before + " " + remedy.Text
 	return finding.Finding{
 		Code: Code, Details: finding.Details{Check: t.Name}, Severity: finding.Notice, Remedy: remedy,
-		Sentence: fmt.Sprintf("%s still %s, as before the upgrade, by %s", subject, t.Keeps, key),
+		Sentence: fmt.Sprintf("%s still %s, by %s", subject, t.Keeps, key),
 	}
 }

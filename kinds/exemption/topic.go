@@ -25,7 +25,9 @@ type Topic struct {
 
 // Topics returns all topics.
 func Topics() []Topic {
-	return []Topic{metadata(), openProject(), plainLinks(), plainSites(), unnamedProxy()}
+	return []Topic{
+		bothProtocols(), localVisitors(), metadata(), openProject(), pastFirewall(), plainLinks(), plainSites(), unnamedProxy(),
+	}
 }
 
 // Use is something that relies on an earlier default.

@@ -37,8 +37,9 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.ports.*", Type: api.TypePort,
 		Doc: "A port that the container listens on. Clients connect to it at the pod's address, without any mapping."},
 	{Path: "spec.containers.*.hostPorts.*", Type: api.TypePort,
-		Doc: "A port of the machine that is forwarded to the container's port of this name, for TCP and UDP, at all addresses of " +
-			"the machine. Only one pod on a machine can have it. At 127.0.0.1 and ::1 it works while the peer runs, " +
+		Doc: "A port of the machine that is forwarded to the container's port of this name, at all addresses of the machine. " +
+			"It obeys the machine's firewall, and has the protocols of spec.protocols. " +
+			"Only one pod on a machine can have it. At 127.0.0.1 and ::1 it works while the peer runs, " +
 			"UDP only on the pod's own machine. A program that listens there first keeps the port."},
 	{Path: "spec.containers.*.resources.cpu", Type: api.TypeCPU,
 		Doc: "The container's limit in cores, which is also reserved unless reserve.cpu is lower. " +

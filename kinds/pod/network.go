@@ -29,6 +29,7 @@ func networkRules(f api.Fields, add api.Report) {
 	aliasRules(f, add)
 
 	portRangeRules(f, add)
+	protocolRules(f, add)
 	taken := map[netip.Addr]string{}
 	names := f.Keys("spec.network.interfaces")
 	for _, name := range names {

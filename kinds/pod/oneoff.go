@@ -53,7 +53,7 @@ var servingFields = []string{
 	"spec.containers.*.ports", "spec.containers.*.hostPorts", "spec.containers.*.loopbackPorts", fieldImagePort,
 	"spec.containers.*.probes", "spec.containers.*.postStart", "spec.containers.*.preStop", "spec.containers.*.onChange",
 	"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin",
-	"spec.network.publish", FieldPortRanges, "spec.network.interfaces", "spec.network.routes", "spec.hostname",
+	"spec.network.publish", FieldPortRanges, FieldProtocols, "spec.network.interfaces", "spec.network.routes", "spec.hostname",
 	"spec.spread", fieldApart, dependsOn, whenStarted, bindsTo, fieldMaxRestarts, FieldSleep, "spec.stop", "spec.volumes", api.ParentPath,
 }
 

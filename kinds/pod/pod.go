@@ -44,6 +44,7 @@ var table = api.Table{
 		"After a change to its spec, only the steps that read the changed fields run again. Most changes restart the pod in place.",
 	Fields: slices.Concat(podFields, isolationFields, dockerFields, attributeFields, declaredFields, excludeFields, accessFields,
 		shareFields, sleepFields, deviceFields, reservationFields, subpathFields, loopbackFields, oneOffFields, hookFields,
+		protocolFields,
 		updateFields, volume.Fields("spec.volumes.*")),
 	Groups: slices.Concat(podGroups, isolationGroups, excludeGroups, shareGroups, reservationGroups, hookGroups,
 		updateGroups, volume.Groups("spec.volumes.*")),

@@ -78,26 +78,30 @@ func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, 
 	return append(found, dropped...), nil
 }
 
-func (n *Network) checkFirewall(state machineState, uplinks []string, peer []firewall.Port) (found []Finding, err error) {
+// firewallLinks returns the links that lead to the rest of the world, first that with the address of the first port.
+func firewallLinks(state machineState, uplinks []string, peer []firewall.Port) (links []firewall.Link) {
 	for _, a := range state.addresses {
 		if len(peer) > 0 && a.Prefix.Addr() == peer[0].Address {
 			uplinks = slices.Concat([]string{a.Link}, uplinks)
 		}
 	}
-	var links []firewall.Link
 	for _, name := range uplinks {
 		links = append(links, firewall.Link{Name: name, Index: state.byName[name]})
 	}
 	if index, ok := state.byName[netstack.TunnelLink]; ok && len(links) > 0 {
 		links = append(links, firewall.Link{Name: netstack.TunnelLink, Index: index})
 	}
+	return links
+}
+
+func (n *Network) checkFirewall(state machineState, uplinks []string, peer []firewall.Port) (found []Finding, err error) {
 	conn, err := nft.Open(n.host.fd)
 	if err != nil {
 		return nil, err
 	}
 	var list []firewall.Finding
 	err = Within(n.host.fd, func() (err error) {
-		list, err = firewall.Check(conn, links, peer)
+		list, err = firewall.Check(conn, firewallLinks(state, uplinks, peer), peer)
 		return err
 	})
 	for _, f := range list {
@@ -112,9 +116,7 @@ func (n *Network) checkFirewall(state machineState, uplinks []string, peer []fir
 // Examine is like Doctor, for a machine without a running peer. It omits what a peer configures
 // itself.
 func Examine(ctx context.Context, peer []firewall.Port) ([]Finding, error) {
-	var nobody [16]byte
-	cluster := netstack.ClusterPrefix(nobody[:])
-	n, err := New(Config{Cluster: cluster, Own: netstack.MachinePrefix(cluster, nobody[:]), Scope: "doctor", Log: slog.New(slog.DiscardHandler)})
+	n, err := Observer()
 	if errors.Is(err, ErrNoIPv6) {
 		return []Finding{{
 			Check: "ipv6", Problem: "this kernel has no IPv6, which pods and machines need to reach each other",
@@ -127,6 +129,36 @@ func Examine(ctx context.Context, peer []firewall.Port) ([]Finding, error) {
 	defer n.Close()
 	found, err := n.Doctor(ctx, peer)
 	return slices.DeleteFunc(found, func(f Finding) bool { return f.Check == "forwarding" || f.Check == "networkd" }), err
+}
+
+// Observer returns the network of a machine without a running peer, for methods that change nothing. The caller must close it.
+func Observer() (*Network, error) {
+	var nobody [16]byte
+	cluster := netstack.ClusterPrefix(nobody[:])
+	own := netstack.MachinePrefix(cluster, nobody[:])
+	return New(Config{Cluster: cluster, Own: own, Scope: "doctor", Log: slog.New(slog.DiscardHandler)})
+}
+
+// ClosedPorts returns those of some host ports that the machine's firewall closes to visitors; see [firewall.CheckPublished].
+func ClosedPorts(n *Network, ports []firewall.Port) (closed map[firewall.Port][]firewall.Finding, err error) {
+	n.mu.Lock()
+	state, err := n.observe()
+	n.mu.Unlock()
+	if err != nil {
+		return nil, fmt.Errorf("examine the network: %w", err)
+	}
+	uplinks, _ := n.uplinks(state.links, state.defaults) // Doctor reports the error
+	links := append(firewallLinks(state, uplinks, ports), firewall.Link{Name: "eth0"})
+
+	conn, err := nft.Open(n.host.fd)
+	if err != nil {
+		return nil, err
+	}
+	err = Within(n.host.fd, func() (err error) {
+		closed, err = firewall.CheckPublished(conn, links[0], ports)
+		return err
+	})
+	return closed, err
 }
 
 // expectation is a setting with a bad value, and the value that repairs it.

@@ -100,6 +100,8 @@ type pod struct {
 	target netip.AddrPort
 	// targetInside is true if the target is reached from the namespace, and false if from that of the process.
 	targetInside bool
+	// forVisitor is true in the copy that connects a client from outside to the pod's program.
+	forVisitor bool
 }
 
 // listen repeats a function until it succeeds, since a process may lose its lock before its sockets.
@@ -123,7 +125,12 @@ func (p pod) within(f func() error) error {
 
 // dial connects from the namespace, and waits outside of it.
 func (p pod) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := net.Dialer{Control: control(func(fd int) error { return p.within(func() error { return renew(fd) }) })}
+	dialer := net.Dialer{Control: control(func(fd int) error {
+		if err := p.within(func() error { return renew(fd) }); err != nil || !p.forVisitor {
+			return err
+		}
+		return bindVisitor(fd)
+	})}
 	return dialer.DialContext(ctx, network, address)
 }
 
@@ -140,7 +147,8 @@ func renew(fd int) error {
 }
 
 // reach connects to the target of an address: the pod's own program, its name server, or the service behind an alias.
-func (p pod) reach(ctx context.Context, network string, asked netip.AddrPort) (net.Conn, error) {
+func (p pod) reach(ctx context.Context, network string, e ends) (net.Conn, error) {
+	asked := e.asked
 	ctx, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
 	if p.targetInside {
@@ -163,6 +171,7 @@ func (p pod) reach(ctx context.Context, network string, asked netip.AddrPort) (n
 		}
 		to = all[rand.N(len(all))]
 	}
+	p.forVisitor = e.isVisitor()
 	return p.dial(ctx, network, netip.AddrPortFrom(to, asked.Port()).String())
 }
 
@@ -192,7 +201,7 @@ func (p pod) serveTCP(ctx context.Context, at netip.AddrPort) error {
 
 func (p pod) connect(ctx context.Context, client *net.TCPConn) {
 	defer client.Close()
-	reached, err := p.reach(ctx, "tcp", client.LocalAddr().(*net.TCPAddr).AddrPort())
+	reached, err := p.reach(ctx, "tcp", ends{client.RemoteAddr().(*net.TCPAddr).AddrPort(), client.LocalAddr().(*net.TCPAddr).AddrPort()})
 	if err != nil {
 		_ = client.SetLinger(0)
 		return

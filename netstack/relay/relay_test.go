@@ -70,12 +70,45 @@ func TestOnlyListenersOnAllOfIPv4AreRelayed(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", at, got, want)
 		}
 	}
+	t.Run("a visitor has another address than pods", func(t *testing.T) {
+		for _, c := range []struct {
+			separate   bool
+			from, want string
+		}{{true, "64:ff9b:1::9", "192.0.0.5"}, {true, "fd00:9::9", "192.0.0.6"}, {false, "64:ff9b:1::9", "192.0.0.6"}} {
+			linuxtest.Check(t, SeparateVisitors(path, c.separate))
+			if got, err := askFrom(fd, c.from); got != c.want {
+				t.Errorf("%+v: the program sees %q, %v", c, got, err)
+			}
+		}
+	})
 	t.Run("a client uses its port again", func(t *testing.T) {
 		linuxtest.Check(t, linux.Within(fd, func() error { return reusePort(t) }))
 	})
 	t.Run("a stuck program costs little", func(t *testing.T) {
 		linuxtest.Check(t, linux.Within(fd, func() error { return overload(t) }))
 	})
+}
+
+// askFrom returns the address under which the program at port 80 sees a client with an address.
+func askFrom(fd int, from string) (seen string, _ error) {
+	err := linux.Within(fd, func() error {
+		lo, _ := netlink.LinkByName("lo")
+		address, _ := netlink.ParseAddr(from + "/128")
+		address.Flags = unix.IFA_F_NODAD
+		if err := netlink.AddrReplace(lo, address); err != nil {
+			return err
+		}
+
+		c, err := net.DialTCP("tcp", &net.TCPAddr{IP: address.IP}, &net.TCPAddr{IP: net.ParseIP("fd00::1"), Port: 80})
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		c.CloseWrite()
+		_, err = fmt.Fscan(c, &seen)
+		return err
+	})
+	return seen, err
 }
 
 // reusePort connects several times from one port to a program that closes first, so the relay's socket stays in TIME-WAIT.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 
 	"github.com/cilium/ebpf"
@@ -25,16 +26,12 @@ func Steer(path string, aliases bool, links ...string) error {
 	}
 	defer unix.Close(fd)
 	return linux.Within(fd, func() error {
-		const loopback = 1
-		self := &net.IPNet{IP: netstack.SelfIPv4.AsSlice(), Mask: net.CIDRMask(32, 32)}
-		err := netlink.RouteReplace(&netlink.Route{LinkIndex: loopback, Dst: self, Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL, Scope: netlink.SCOPE_HOST})
+		err := netlink.RouteReplace(localRoute(netstack.SelfIPv4))
 		if err != nil {
-			return fmt.Errorf("add a route to %s: %w", self, err)
+			return fmt.Errorf("add a route to %s: %w", netstack.SelfIPv4, err)
 		}
-		route := &netlink.Route{
-			LinkIndex: loopback, Src: self.IP, Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL, Scope: netlink.SCOPE_HOST,
-			Dst: &net.IPNet{IP: netstack.Aliases.Addr().AsSlice(), Mask: net.CIDRMask(netstack.Aliases.Bits(), 32)},
-		}
+		route := localRoute(netstack.Aliases.Addr())
+		route.Src, route.Dst.Mask = netstack.SelfIPv4.AsSlice(), net.CIDRMask(netstack.Aliases.Bits(), 32)
 		err = load(outgoing(), unix.ETH_P_IP, "lo")
 		if !aliases {
 			_ = netlink.RouteDel(route) // it rarely exists
@@ -43,6 +40,13 @@ func Steer(path string, aliases bool, links ...string) error {
 		}
 		return errors.Join(err, load(incoming(), unix.ETH_P_IPV6, links...))
 	})
+}
+
+// localRoute returns the route that makes an IPv4 address the namespace's own.
+func localRoute(a netip.Addr) *netlink.Route {
+	const loopback = 1
+	to := &net.IPNet{IP: a.AsSlice(), Mask: net.CIDRMask(32, 32)}
+	return &netlink.Route{LinkIndex: loopback, Dst: to, Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL, Scope: netlink.SCOPE_HOST}
 }
 
 func load(program asm.Instructions, protocol uint16, links ...string) error {

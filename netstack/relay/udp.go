@@ -94,7 +94,7 @@ func (p pod) relayUDP(ctx context.Context, l *net.UDPConn) {
 		if f := flows[e]; f != nil && f.send(e, data[:n]) {
 			continue
 		}
-		program, err := p.reach(ctx, "udp", e.asked)
+		program, err := p.reach(ctx, "udp", e)
 		if err != nil {
 			continue
 		}

@@ -21,6 +21,7 @@ import (
 type Follower interface {
 	Guard(context.Context) error
 	AdmitPorts(host.PodNetwork) error
+	SeparatesVisitors(host.PodNetwork) bool
 	Relead()
 }
 
@@ -103,7 +104,7 @@ func (n Network) connect(ctx context.Context, pod host.PodNetwork) (string, erro
 	if err := relay.Steer(path, pod.IPv4Names, netstack.PodLink, "lo"); err != nil {
 		n.log.Warn("programs that listen on 0.0.0.0 only can't be reached", "pod", pod.Name, "error", err)
 	}
-	return path, nil
+	return path, relay.SeparateVisitors(path, n.follower.SeparatesVisitors(pod))
 }
 
 // Detach disconnects the pod and removes its translator.

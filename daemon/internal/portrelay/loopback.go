@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -26,18 +27,22 @@ type claim struct {
 	owner string // the pods of one owner stand in for each other
 	port  uint16
 	to    netip.AddrPort
+	only  string // the protocol, or "" for both
 	// takenBy describes who has the port instead, once the claim is refused.
 	takenBy string
 }
 
 // claimsOf returns the claims of some pods, first those of the pods that serve best.
-func claimsOf(pods []*lifecycle.Object, directory *service.Directory) (claims []claim) {
+func claimsOf(pods []*lifecycle.Object, kept map[api.Key]exemption.Ports, directory *service.Directory) (claims []claim) {
 	ranks := map[api.Key]service.Rank{}
 	for _, o := range pods {
 		for _, p := range pod.LoopbackPorts(o.Fields) {
 			if entry, _ := directory.Pod(o.Key); entry.Address.IsValid() {
 				ranks[o.Key] = directory.Rank(entry)
-				claims = append(claims, claim{pod: o.Key, owner: pod.Owner(o), port: p.Host, to: netip.AddrPortFrom(entry.Address, p.Pod)})
+				claims = append(claims, claim{
+					pod: o.Key, owner: pod.Owner(o), port: p.Host, to: netip.AddrPortFrom(entry.Address, p.Pod),
+					only: kept[o.Key].Only(pod.ProtocolsOf(o.Fields), p.Host),
+				})
 			}
 		}
 	}
@@ -118,7 +123,7 @@ func (r *Relays) loopbackLinks(claims []claim, listeners []linux.Listener) (link
 	}
 
 	for _, c := range r.loopback.granted {
-		for _, protocol := range []string{netstack.ProtocolTCP, netstack.ProtocolUDP} {
+		for _, protocol := range (netstack.HostPort{Only: c.only}).Protocols() {
 			links = append(links, link{protocol: protocol, at: netip.AddrPortFrom(localhost, c.port), to: c.to})
 		}
 	}

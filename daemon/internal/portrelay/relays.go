@@ -10,8 +10,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/relay"
@@ -90,12 +93,21 @@ func (r *Relays) Run(ctx context.Context) error {
 // look opens and closes ports. It returns the time until the next look.
 func (r *Relays) look(ctx context.Context) (next time.Duration, err error) {
 	var here []*lifecycle.Object
-	if err := r.cfg.Core.Query(ctx, func(c *peer.Core) { here = openPods(c) }); err != nil {
+	kept := map[api.Key]exemption.Ports{}
+	err = r.cfg.Core.Query(ctx, func(c *peer.Core) {
+		here = openPods(c)
+		for _, o := range here {
+			if len(pod.LoopbackPorts(o.Fields)) > 0 {
+				kept[o.Key] = exemption.PortsOf(c.Cluster(nil), o, c.Self().Name)
+			}
+		}
+	})
+	if err != nil {
 		return requery, err
 	}
 	here = slices.DeleteFunc(here, func(o *lifecycle.Object) bool { return !o.Results["network"].Outputs.Has("status.network.namespace") })
 
-	claims := claimsOf(here, r.cfg.Directory)
+	claims := claimsOf(here, kept, r.cfg.Directory)
 	sharing := slices.DeleteFunc(here, func(o *lifecycle.Object) bool { return !slices.Contains(o.Fields.Strings("spec.host"), "network") })
 	if len(claims)+len(sharing) == 0 {
 		r.set(ctx, r.loopbackLinks(nil, nil))

@@ -58,6 +58,9 @@ func Links() []Named {
 // NoLoopback6 is the key of the setting that turns IPv6 off on the loopback interface.
 const NoLoopback6 = "net/ipv6/conf/lo/disable_ipv6"
 
+// LoopbackFilter4 is the key of the setting that makes the loopback interface drop packets from other computers' addresses.
+const LoopbackFilter4 = "net/ipv4/conf/lo/rp_filter"
+
 // Sysctl is a setting of the kernel that the peer sets.
 type Sysctl struct {
 	Key   string // below /proc/sys; LINK stands for the name of a link
@@ -74,6 +77,7 @@ func Sysctls() []Sysctl {
 		{NoLoopback6, "0", "the machine's address in the cluster", "IPv6 is disabled on the loopback interface, so pods have no network"},
 		{Forwarding6, "1", "all traffic of pods", "the machine does not forward IPv6, so its pods have no network"},
 		{Forwarding4, "1", "the IPv4 traffic of pods", "the machine does not forward IPv4, so its pods can't reach IPv4 addresses"},
+		{LoopbackFilter4, "2", "published ports, whose first packets pass that link after the firewall", ""},
 		{"net/ipv6/conf/LINK/accept_ra", "2", "keeping the routes from router advertisements; only on links that accepted them", ""},
 		{"net/ipv6/conf/all/proxy_ndp", "1", lanOnly, ""},
 		{"net/ipv6/neigh/LINK/proxy_delay", "0", lanOnly, ""},

@@ -70,7 +70,7 @@ func daemonPartRules() []Rule {
 		{Of: "daemon/internal/shutdown", Own: []string{"host", "oci", "peer", "peer/engine"}},
 		{Of: "daemon/internal/portrelay", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/config", "kinds/pod", "lifecycle", "netstack",
-			"netstack/linux", "netstack/relay", "netstack/service", "peer",
+			"netstack/linux", "netstack/relay", "netstack/service", "peer", "kinds/exemption",
 		}},
 		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "daemon/internal/gate", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/pod", "lifecycle",

@@ -144,5 +144,8 @@ func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
 	}
 
 	slices.Sort(names)
-	return slices.Compact(names), slices.ContainsFunc(nodes, func(s engine.Seen) bool { return s.Kind.Explainer.Everywhere })
+	isEverywhere := func(s engine.Seen) bool {
+		return s.Kind.Explainer.Everywhere || s.Object.Fields.Bool("spec.network.publish")
+	}
+	return slices.Compact(names), slices.ContainsFunc(nodes, isEverywhere)
 }

@@ -18,6 +18,7 @@ type Collectors struct {
 	Links      *Links
 	Usage      *Usage
 	Deadlines  *Deadlines
+	Firewall   *Firewall
 
 	// These parts report their own findings.
 	Faults, Sleep, Ports               observe.Check
@@ -46,6 +47,7 @@ func (c Collectors) Checks() []observe.Check {
 		observe.NewCheck("the meaning of tags", time.Hour, c.Containers.checkTags),
 		c.Sleep,
 		c.Ports,
+		c.Firewall.check(),
 		c.Deadlines.check(),
 		observe.NewCheck("the shipping of logs", 10*time.Second, c.Shipping),
 		c.Usage.historyCheck(),

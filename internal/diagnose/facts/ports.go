@@ -23,6 +23,8 @@ type Ports struct {
 	CheckSync func() error
 	// Open returns the ports of sites, and whether the machine forwards other ports to pods.
 	Open func() (sites []uint16, forwards bool)
+	// Guards reports whether a host port obeys the firewall.
+	Guards func() bool
 }
 
 // list returns the ports at which other machines and visitors reach this machine.
@@ -56,6 +58,9 @@ func (p *Ports) list() (list []firewall.Port) {
 	}
 	if forwards {
 		list = append(list, firewall.Port{Protocol: "tcp", Pods: pods})
+	}
+	if p.Guards() {
+		list = append(list, firewall.Port{Guarded: true})
 	}
 	return append(list, metricsPorts(p.Metrics())...)
 }

@@ -48,6 +48,7 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"NameNotFound", "The pod has looked up a name that the cluster does not have: 4 times with no pause of 2 minutes, or once if the pod has " + "failed. That explains a failure if a similar name exists, or if the pod has found no other name since. Otherwise only " + "`why` shows it."}},
 	{"Service", Doc{"NoSuchPort", "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding, for 2 minutes."}},
 	{"Pod", Doc{"PortClosed", "Nothing listens on a declared port of a ready pod, 5 seconds after its start. It is a warning if a site, a Service or a " + "host port leads there, or if the port keeps refusing connections; then critical if no port of the pod is open. Otherwise" + " only `why` shows it."}},
+	{"Deployment", Doc{"PortFirewalled", "A machine's firewall closes a host port to all other computers. That may be intended, so `peer doctor --fix` leaves it."}},
 	{"Pod", Doc{"PortUnreachable", "The program listens on a port, but only on the loopback address, or only for IPv4. Its severity is that of PortClosed."}},
 	{"Service", Doc{"TargetClosed", "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."}},
 	{"Volume", Doc{"VolumeContents", "What takes the space of a volume that is full, or almost. `why` measures up to a few thousand files, from 4Mi on."}},

@@ -22,7 +22,7 @@ func (f *Fork) workload(s *spec) {
 		"spec.host", "spec.network.interfaces", "spec.network.nameservers", pod.FieldAccess, update.Settings,
 		"spec.containers.*.hostPorts", "spec.containers.*.loopbackPorts", pod.FieldPortRanges,
 	)
-	s.remove("spec.network.routes", "spec.network.publish", pod.FieldMachineNames)
+	s.remove("spec.network.routes", "spec.network.publish", pod.FieldProtocols, pod.FieldMachineNames)
 
 	const ipv4, onLoss = "spec.network.ipv4", "spec.onLoss"
 	if s.fields.String(ipv4) == host.IPv4CLAT { // the fence knows a pod by its link, which the NAT64 hides

@@ -70,6 +70,8 @@ func (v PodSpec) OneOff() string       { return api.Fields(v).String("spec.oneOf
 func (v PodSpec) HasOneOff() bool      { return api.Fields(v).Has("spec.oneOff") }
 func (v PodSpec) OneOffPins() []string { return api.Fields(v).Strings("spec.oneOffPins") }
 func (v PodSpec) HasOneOffPins() bool  { return api.Fields(v).Has("spec.oneOffPins") }
+func (v PodSpec) Protocols() []string  { return api.Fields(v).Strings("spec.protocols") }
+func (v PodSpec) HasProtocols() bool   { return api.Fields(v).Has("spec.protocols") }
 func (v PodSpec) Updated() Map[string] {
 	return Map[string]{api.Fields(v), "spec.updated", api.Fields.String}
 }

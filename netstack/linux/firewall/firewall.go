@@ -46,10 +46,13 @@ type Finding struct {
 	Problem string // one sentence that names the rule and the packets
 	Remedy  string // "run: " and a command line
 	Fix     string // the remedy's commands, one per line, except for packets that a rule which can't be judged may accept
-	Sites   bool   // the dropped packets include the requests of visitors to sites
-	Pods    bool   // they include traffic that the machine forwards for its own pods
-	Lookups bool   // they include the DNS queries of pods
-	IPv4    bool   // the table sees only IPv4
+	// Commands is like Fix, without its comments and with the commands for such packets.
+	Commands []string
+
+	Sites   bool // the dropped packets include the requests of visitors to sites
+	Pods    bool // they include traffic that the machine forwards for its own pods
+	Lookups bool // they include the DNS queries of pods
+	IPv4    bool // the table sees only IPv4
 }
 
 // Check reports chains of other programs that drop packets which the machine forwards for its pods
@@ -62,7 +65,8 @@ func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 	return dump.Faults(func() ([]Finding, error) { return search(conn, links, peer) })
 }
 
-func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
+// readAll returns the tables of other programs.
+func readAll(conn *nftables.Conn) ([]ruleset, error) {
 	sets, err := foreignTables(conn)
 	if err != nil {
 		return nil, err
@@ -71,7 +75,24 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	sets = markUFWWithoutIPv6(append(sets, legacy...))
+	return markUFWWithoutIPv6(append(sets, legacy...)), nil
+}
+
+// dropped returns the needs whose packets the table drops.
+func (s ruleset) dropped(all []need) (list []blocked) {
+	for _, n := range all {
+		if d, ok := s.judge(n.packet); ok {
+			list = append(list, blocked{n, d})
+		}
+	}
+	return list
+}
+
+func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
+	sets, err := readAll(conn)
+	if err != nil {
+		return nil, err
+	}
 
 	if len(links) == 0 {
 		links = []Link{{Name: "eth0"}}
@@ -79,13 +100,7 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 	all := needs(links, peer)
 	var found []Finding
 	for _, set := range sets {
-		var list []blocked
-		for _, n := range all {
-			if d, ok := set.judge(n.packet); ok {
-				list = append(list, blocked{n, d})
-			}
-		}
-		if len(list) > 0 {
+		if list := set.dropped(all); len(list) > 0 {
 			f := set.finding(list)
 			// A doubt explains no other fault.
 			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" })
@@ -299,7 +314,7 @@ func (s ruleset) finding(list []blocked) Finding {
 	}
 
 	r := s.remedy(list)
-	f := Finding{Problem: strings.Join(problems, "; "), Fix: strings.Join(r.commands, "\n")}
+	f := Finding{Problem: strings.Join(problems, "; "), Fix: strings.Join(r.commands, "\n"), Commands: r.commands}
 	f.Remedy = "run: " + strings.Join(r.commands, " && ")
 	if r.manual != "" {
 		f.Remedy += " # and " + r.manual

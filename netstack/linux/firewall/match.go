@@ -34,6 +34,7 @@ type packet struct {
 	redirected          bool         // by destination NAT
 	isReply             bool         // the packet answers the first one
 	isPodTraffic        bool         // the packet stands for connections of pods, or to them, at any port
+	isUntracked         bool         // the packet belongs to no connection
 }
 
 // field is a value that a rule loads from a packet. Bytes with mask 0 are unknown.
@@ -131,6 +132,8 @@ func (p packet) match(exprs []expr.Any, set func(name string) []nftables.SetElem
 // tracked returns a property of the packet's connection.
 func (p packet) tracked(key expr.CtKey) field {
 	switch {
+	case key == expr.CtKeySTATE && p.isUntracked:
+		return known(binaryutil.NativeEndian.PutUint32(expr.CtStateBitUNTRACKED))
 	case key == expr.CtKeySTATE && p.isReply:
 		return known(binaryutil.NativeEndian.PutUint32(expr.CtStateBitESTABLISHED))
 	case key == expr.CtKeySTATE:

@@ -16,6 +16,7 @@ import (
 type Port struct {
 	Protocol string // tcp | udp
 	Number   uint16
+	Last     uint16     // makes it a range, for [CheckPublished]
 	Address  netip.Addr // the machine's address that they use; if it is unknown, the family is enough
 	// From is the address of a machine that connects. Without it, a rule that accepts any one address will do.
 	From netip.Addr
@@ -28,6 +29,8 @@ type Port struct {
 	Readers Readers
 	// Sync stands for all ports of synchronous volumes, in the tunnel. The other fields are ignored then.
 	Sync bool
+	// Guarded stands for all host ports that obey the firewall, after it has accepted them. The other fields are ignored then.
+	Guarded bool
 }
 
 // Readers are the clients of a port of metrics.
@@ -110,10 +113,7 @@ func forwarded(links []Link) (list []need) {
 // needs returns the packets that reach the port.
 func (p Port) needs(links []Link) (list []need) {
 	name := fmt.Sprintf("%s port %d", strings.ToUpper(p.Protocol), p.Number)
-	family := byte(unix.NFPROTO_IPV6)
-	if p.Address.Is4() {
-		family = unix.NFPROTO_IPV4
-	}
+	family := p.family()
 	if p.Pods.IsValid() {
 		for _, link := range links {
 			list = append(list, toPods(link, unix.NFPROTO_IPV6, opening{to: p.Pods}))
@@ -121,6 +121,8 @@ func (p Port) needs(links []Link) (list []need) {
 	}
 
 	switch {
+	case p.Guarded:
+		list = copies()
 	case p.Sync:
 		n := incoming(Link{Name: netstack.TunnelLink}, unix.NFPROTO_IPV6, "tcp", netstack.FirstSyncPort, "the traffic of synchronous volumes")
 		n.inName, n.last = netstack.TunnelLink, netstack.FirstSyncPort+netstack.SyncPorts-1
@@ -143,7 +145,10 @@ func (p Port) needs(links []Link) (list []need) {
 			on.protocol, on.destination, on.isPodTraffic = protocols[p.Protocol], p.Pods, true
 			back := on
 			back.in, back.out, back.source, back.destination, back.isReply = on.out, on.in, p.Pods, netip.Prefix{}, true
-			list = append(list, need{on, what, opening{forward: true, to: p.Pods}}, need{back, what, opening{forward: true, established: true}})
+			copied := on
+			copied.in = loopback
+			list = append(list, need{on, what, opening{forward: true, to: p.Pods}}, need{copied, what, opening{forward: true, to: p.Pods}},
+				need{back, what, opening{forward: true, established: true}})
 		}
 	default:
 		n := incoming(links[0], family, p.Protocol, p.Number, "packets from other machines to "+name)
@@ -156,6 +161,13 @@ func (p Port) needs(links []Link) (list []need) {
 		list = append(list, n, n.answer(), out)
 	}
 	return list
+}
+
+func (p Port) family() byte {
+	if p.Address.Is4() {
+		return unix.NFPROTO_IPV4
+	}
+	return unix.NFPROTO_IPV6
 }
 
 var protocols = map[string]byte{"tcp": unix.IPPROTO_TCP, "udp": unix.IPPROTO_UDP, "ipv6-icmp": unix.IPPROTO_ICMPV6}
@@ -185,7 +197,9 @@ func (n need) answer() need {
 }
 
 // isForOwnPods reports whether the packets are among those of [forwarded]. Those of published ports have a destination, or answer them.
-func (n need) isForOwnPods() bool { return n.forward && !n.opening.to.IsValid() && !n.established }
+func (n need) isForOwnPods() bool {
+	return n.forward && !n.opening.to.IsValid() && !n.established && n.in != loopback
+}
 
 // isLookup reports whether the packets are the DNS queries that pods send by UDP.
 func (n need) isLookup() bool {

@@ -4,6 +4,7 @@ package firewall_test
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -151,6 +152,7 @@ func TestFirewalldKeepsRuntimeRules(t *testing.T) {
 	m.run("if { " + fix() + "; } 2>/run/said; then echo it has not stopped; false; fi; grep runtime-to-permanent /run/said")
 	m.run("firewall-cmd --query-port=2222/tcp; firewall-cmd --runtime-to-permanent")
 	m.run(fix() + " || false")
+	m.run("firewall-cmd --add-port=81-83/tcp")
 
 	// Once the zone exists, further ports need no reload.
 	m.run("firewall-cmd --add-port=2223/tcp; firewall-cmd --remove-port=80/tcp")
@@ -254,6 +256,13 @@ func (m *machine) run(script string) {
 }
 
 func (m *machine) check() []firewall.Finding {
+	return m.checkOnly([]firewall.Port{
+		{Protocol: "tcp", Number: 81, Address: linuxtest.LAN4}, {Protocol: "tcp", Number: 82, Last: 83, Address: linuxtest.LAN6},
+	})
+}
+
+// checkOnly returns the findings about the cluster's traffic, and then those about some published ports.
+func (m *machine) checkOnly(published []firewall.Port) []firewall.Finding {
 	fd, err := linux.OpenNamespace(m.Machine)
 	linuxtest.Check(m.T, err)
 	defer unix.Close(fd)
@@ -264,11 +273,16 @@ func (m *machine) check() []firewall.Finding {
 		{Protocol: "tcp", Number: 80, Address: linuxtest.LAN4, Site: true},
 		{Protocol: "tcp", Pods: netip.PrefixFrom(remote, 48).Masked()},
 		{Sync: true},
+		{Guarded: true},
 	}
 	var found []firewall.Finding
 	linuxtest.Check(m.T, linux.Within(fd, func() (err error) {
 		found, err = firewall.Check(conn, []firewall.Link{{Name: "lan0"}}, ports)
-		return err
+		closed, failed := firewall.CheckPublished(conn, firewall.Link{Name: "lan0"}, published)
+		for _, port := range published {
+			found = append(found, closed[port]...)
+		}
+		return errors.Join(err, failed)
 	}))
 	return found
 }

@@ -112,7 +112,7 @@ func (r *remedy) ufwIPv6(four ruleset, list []blocked) {
 
 // ufw stores its rules itself, for both families.
 func (r *remedy) ufw(b blocked) {
-	route, match := "", fmt.Sprintf("%d/%s", b.number, b.protocolName)
+	route, match := "", b.ports(":")+"/"+b.protocolName
 	switch {
 	case b.output && b.to.IsValid():
 		match = "out to " + b.to.String()
@@ -292,14 +292,15 @@ func (o opening) forFirewalld() string {
 		return fmt.Sprintf("--add-rich-rule='rule family=ipv6 destination address=%s accept'", o.to)
 	case o.output && o.protocolName == "":
 		return ""
-	case o.forward || o.number == 53: // policies accept forwarded traffic, but pods that move to a new zone need DNS there
+	case o.forward || o.inName == anyPod: // policies accept forwarded traffic, but pods that move to a new zone need DNS there
 		return "--add-port=53/udp --add-port=53/tcp"
-	case o.last != 0: // the tunnel shares its zone with the uplinks, so this keeps the ports closed at public addresses
+	case o.inName == netstack.TunnelLink || o.outName == netstack.TunnelLink:
+		// The tunnel shares its zone with the uplinks, so this keeps the ports closed at public addresses.
 		return fmt.Sprintf("--add-rich-rule='rule family=ipv6 destination address=fd00::/8 port port=%s protocol=tcp accept'", o.ports("-"))
 	case o.number == 0:
 		return "--add-protocol=" + o.protocolName
 	}
-	return fmt.Sprintf("--add-port=%d/%s", o.number, o.protocolName)
+	return fmt.Sprintf("--add-port=%s/%s", o.ports("-"), o.protocolName)
 }
 
 func (o opening) forIPTables() string {

@@ -68,7 +68,10 @@ func (p packet) matchICMP(raw []byte) answer {
 
 // xtState returns the state of the packet's connection, in the bits of iptables' match "conntrack".
 func (p packet) xtState() uint16 {
-	const established, isNew, redirected = 1 << 1, 1 << 3, 1 << 7
+	const established, isNew, redirected, untracked = 1 << 1, 1 << 3, 1 << 7, 1 << 8
+	if p.isUntracked {
+		return untracked
+	}
 	state := uint16(isNew)
 	if p.isReply {
 		state = established

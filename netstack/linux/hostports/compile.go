@@ -25,6 +25,7 @@ const (
 	balancersSet   = "balancers"
 	selfSet        = "self"
 	remoteSet      = "remote"
+	visitedSet     = "visited"
 )
 
 // compile converts the ports to nftables sets and rules.
@@ -37,7 +38,7 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 	remote := nft.Set{Set: &nftables.Set{Table: ourTable(), Name: remoteSet, KeyType: nftables.TypeIP6Addr}}
 	pods := map[netip.Addr]bool{}
 	for _, p := range e.Ports {
-		for _, protocol := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
+		for _, protocol := range p.Protocols() {
 			to6.Elements = append(to6.Elements, toElement(protocol, p.Host, p.Pod, p.Port))
 			if p.IPv4.IsValid() {
 				to4.Elements = append(to4.Elements, toElement(protocol, p.Host, p.IPv4, target4(p).Port()))
@@ -51,8 +52,13 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 			self.Elements = append(self.Elements, nftables.SetElement{Key: append(p.Pod.AsSlice(), p.Pod.AsSlice()...)})
 		}
 	}
-	rules := append(slices.Concat(lead(cfg, prerouting, hash), lead(cfg, output, hash)),
+	wait := nft.Rule{
+		Chain: prerouting, Comment: "the firewalls decide first", Exprs: append(isGuarded(), &expr.Verdict{Kind: expr.VerdictAccept}),
+	}
+	rules := slices.Concat([]nft.Rule{toFront(prerouting), wait}, lead(cfg, prerouting, hash))
+	rules = append(slices.Concat(rules, []nft.Rule{toFront(output)}, lead(cfg, output, hash)),
 		nft.Rule{Chain: postrouting, Comment: "a pod that connects to itself is answered by " + cfg.Source.String(), Exprs: answerForItself(cfg.Source)},
+		nft.Rule{Chain: postrouting, Comment: "pods of other machines see visitors as such", Exprs: answerVisitors(cfg)},
 		nft.Rule{Chain: postrouting, Comment: "pods of other machines answer through this one", Exprs: answerHere(cfg.Source)},
 		nft.Rule{Chain: input, Comment: "TCP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_TCP, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})},
 		nft.Rule{Chain: input, Comment: "UDP to unused ports of a load balancer",
@@ -64,7 +70,7 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 			natChain(output, nftables.ChainHookOutput, priority),
 			natChain(postrouting, nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource),
 		},
-		Sets:  []nft.Set{to4, to6, at4(e.Fronts), balancers(e.Fronts), self, remote},
+		Sets:  []nft.Set{to4, to6, at4(e.Fronts), balancers(e.Fronts), self, remote, visited(e.Ports), guarded(ourTable(), e.Ports)},
 		Rules: rules,
 	}
 }
@@ -109,11 +115,7 @@ func at4(fronts []netstack.Front) nft.Set {
 		DataType: nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeInetService),
 	}}
 	for _, f := range fronts {
-		protocol := byte(unix.IPPROTO_TCP)
-		if f.Protocol == netstack.ProtocolUDP {
-			protocol = unix.IPPROTO_UDP
-		}
-		e := toElement(protocol, f.At.Port(), f.To, f.At.Port())
+		e := toElement(f.Protocol, f.At.Port(), f.To, f.At.Port())
 		e.Key = append(f.At.Addr().AsSlice(), e.Key...)
 		set.Elements = append(set.Elements, e)
 	}
@@ -141,12 +143,26 @@ func closed(protocol byte, refuse expr.Any) []expr.Any {
 
 // toElement returns a map element from a protocol and a port to an address and a port. Each part of
 // a key or value fills whole registers of four bytes.
-func toElement(protocol byte, host uint16, pod netip.Addr, port uint16) nftables.SetElement {
-	key := []byte{protocol, 0, 0, 0, 0, 0, 0, 0}
-	binary.BigEndian.PutUint16(key[4:], host)
+func toElement(protocol string, host uint16, pod netip.Addr, port uint16) nftables.SetElement {
 	value := append(pod.AsSlice(), 0, 0, 0, 0)
 	binary.BigEndian.PutUint16(value[len(value)-4:], port)
-	return nftables.SetElement{Key: key, Val: value}
+	return nftables.SetElement{Key: portKey(protocol, host), Val: value}
+}
+
+func portKey(protocol string, port uint16) []byte {
+	key := []byte{unix.IPPROTO_TCP, 0, 0, 0, 0, 0, 0, 0}
+	if protocol == netstack.ProtocolUDP {
+		key[0] = unix.IPPROTO_UDP
+	}
+	binary.BigEndian.PutUint16(key[4:], port)
+	return key
+}
+
+// toFront returns the rule that forwards packets to the ports of load balancers.
+func toFront(chain string) nft.Rule {
+	nat := &expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}
+	exprs := slices.Concat(nft.Family(unix.NFPROTO_IPV4), isLocal(), lookUp(nft.LoadEntrance(), at4Map), []expr.Any{nat})
+	return nft.Rule{Chain: chain, Comment: "IPv4 to a port of a load balancer", Exprs: exprs}
 }
 
 // lead returns the rules that forward packets to the machine's addresses to pods.
@@ -156,13 +172,10 @@ func lead(cfg Config, chain, hash string) []nft.Rule {
 		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: nft.First, RegProtoMin: nft.Second, Specified: true}})
 	v4 := slices.Concat(nft.Family(unix.NFPROTO_IPV4), isLocal(), nft.Prefix(nft.Destination4, expr.CmpOpNeq, netip.MustParsePrefix("127.0.0.0/8")), lookUp(nft.LoadPort(nft.Word1), to4Map),
 		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}})
-	fronts := slices.Concat(nft.Family(unix.NFPROTO_IPV4), isLocal(), lookUp(nft.LoadEntrance(), at4Map),
-		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}})
 	translated := slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.Prefix(nft.Destination6, expr.CmpOpEq, netip.PrefixFrom(netstack.MachineStandIn, 128)),
 		lookUp(nft.LoadPort(nft.Word1), to6Map), v6[len(v6)-1:])
 	return []nft.Rule{
 		{Chain: chain, Comment: "translated IPv4 to a port of a pod", Exprs: translated},
-		{Chain: chain, Comment: "IPv4 to a port of a load balancer", Exprs: fronts},
 		{Chain: chain, Comment: "IPv6 to a port of a pod (ports " + hash + ")", Exprs: v6},
 		{Chain: chain, Comment: "IPv4 to a port of a pod", Exprs: v4},
 	}
@@ -192,4 +205,32 @@ func answerForItself(source netip.Addr) []expr.Any {
 func answerHere(source netip.Addr) []expr.Any {
 	return slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.In6(nft.Destination6, remoteSet), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq),
 		nft.Meta(expr.MetaKeyIIFNAME, expr.CmpOpNeq, []byte(netstack.PodLinkPrefix)...), nft.SourceNAT(source))
+}
+
+// visited returns the set of the addresses, protocols and ports of the pods on other machines that see visitors as such.
+func visited(ports []netstack.HostPort) nft.Set {
+	set := nft.Set{Set: &nftables.Set{
+		Table: ourTable(), Name: visitedSet,
+		KeyType: nftables.MustConcatSetType(nftables.TypeIP6Addr, nftables.TypeInetProto, nftables.TypeInetService),
+	}}
+	has := map[string]bool{} // two host ports may lead to one port of a pod
+	for _, p := range ports {
+		for _, protocol := range p.Protocols() {
+			if key := append(p.Pod.AsSlice(), portKey(protocol, p.Port)...); p.Remote && !p.LooksLocal && !has[string(key)] {
+				has[string(key)] = true
+				set.Elements = append(set.Elements, nftables.SetElement{Key: key})
+			}
+		}
+	}
+	return set
+}
+
+// answerVisitors is like answerHere, for clients outside of the cluster.
+func answerVisitors(cfg Config) []expr.Any {
+	const afterAddress = nft.Word1 + 4
+	visitor := netstack.VisitorAddress(netip.PrefixFrom(cfg.Source, netstack.MachineBits))
+	return slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq),
+		nft.Meta(expr.MetaKeyIIFNAME, expr.CmpOpNeq, []byte(netstack.PodLinkPrefix)...), nft.Prefix(nft.Source6, expr.CmpOpNeq, cfg.Cluster),
+		[]expr.Any{nft.Load(nft.First, nft.Destination6, 16)}, nft.LoadPort(afterAddress),
+		[]expr.Any{&expr.Lookup{SourceRegister: nft.First, SetName: visitedSet}}, nft.SourceNAT(visitor))
 }

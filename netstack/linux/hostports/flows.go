@@ -47,33 +47,38 @@ func (t *Table) forgetFlows(before, now netstack.Entrances) error {
 
 // targets maps where packets arrive to where they are sent. The unspecified address of a family stands for all
 // addresses of the machine.
-type targets map[netip.AddrPort]netip.AddrPort
+type targets map[entrance]netip.AddrPort
+
+type entrance struct {
+	protocol string
+	at       netip.AddrPort
+}
 
 func targetsOf(e netstack.Entrances) targets {
 	all := targets{}
 	for _, p := range e.Ports {
-		all[netip.AddrPortFrom(netip.IPv6Unspecified(), p.Host)] = netip.AddrPortFrom(p.Pod, p.Port)
-		if p.IPv4.IsValid() {
-			all[netip.AddrPortFrom(netip.IPv4Unspecified(), p.Host)] = target4(p)
+		for _, protocol := range p.Protocols() {
+			all[entrance{protocol, netip.AddrPortFrom(netip.IPv6Unspecified(), p.Host)}] = netip.AddrPortFrom(p.Pod, p.Port)
+			if p.IPv4.IsValid() {
+				all[entrance{protocol, netip.AddrPortFrom(netip.IPv4Unspecified(), p.Host)}] = target4(p)
+			}
 		}
 	}
 	for _, f := range e.Fronts {
-		if f.Protocol == netstack.ProtocolUDP {
-			all[f.At] = netip.AddrPortFrom(f.To, f.At.Port())
-		}
+		all[entrance{f.Protocol, f.At}] = netip.AddrPortFrom(f.To, f.At.Port())
 	}
 	return all
 }
 
 // of returns the target for an address of the machine and a port, or the zero value.
-func (t targets) of(at netip.AddrPort) netip.AddrPort {
-	if to, ok := t[at]; ok {
+func (t targets) of(protocol string, at netip.AddrPort) netip.AddrPort {
+	if to, ok := t[entrance{protocol, at}]; ok {
 		return to
 	}
 	if at.Addr().Is4() {
-		return t[netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())]
+		return t[entrance{protocol, netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())}]
 	}
-	return t[netip.AddrPortFrom(netip.IPv6Unspecified(), at.Port())]
+	return t[entrance{protocol, netip.AddrPortFrom(netip.IPv6Unspecified(), at.Port())}]
 }
 
 // staleFlows matches the flows that forgetFlows deletes.
@@ -90,11 +95,16 @@ func (s staleFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
 	if !canMove || !slices.Contains(s.local, at.Addr()) {
 		return false
 	}
+
+	protocol := netstack.ProtocolUDP
+	if isTCP {
+		protocol = netstack.ProtocolTCP
+	}
 	ends := netip.AddrPortFrom(address(flow.Reverse.SrcIP), flow.Reverse.SrcPort)
-	if want := s.now.of(at); want.IsValid() {
+	if want := s.now.of(protocol, at); want.IsValid() {
 		return ends != want
 	}
-	return ends == s.before.of(at)
+	return ends == s.before.of(protocol, at)
 }
 
 func address(ip net.IP) netip.Addr {

@@ -38,9 +38,11 @@ func (l *loopback) set(ports []netstack.HostPort) error {
 		}
 		for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()} {
 			at, to := netip.AddrPortFrom(a, p.Host), netip.AddrPortFrom(p.Pod, p.Port)
-			wanted[localPort{netstack.ProtocolTCP, at, to}] = true
-			if !p.Remote { // the port is reserved only on the pod's machine, and a program may want it here later
-				wanted[localPort{netstack.ProtocolUDP, at, to}] = true
+			for _, protocol := range p.Protocols() {
+				// The port is reserved only on the pod's machine, and a program may want it here later.
+				if protocol == netstack.ProtocolTCP || !p.Remote {
+					wanted[localPort{protocol, at, to}] = true
+				}
 			}
 		}
 	}

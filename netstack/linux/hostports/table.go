@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/netstack/linux/nft"
 )
 
-// TableName is the name of the table, of family inet.
+// TableName is the name of the table, of family inet, and of its gates.
 const TableName = "starling-ports"
 
 // Config configures a Table.
@@ -36,6 +36,7 @@ type Table struct {
 	PodOf func(cgroup string) string
 
 	cfg   Config
+	gates []gate
 	local loopback
 
 	mu   sync.Mutex         // guards the fields below; held while the kernel is changed
@@ -56,7 +57,17 @@ func New(cfg Config) (*Table, error) {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}
 	kernel := nft.Table{Namespace: fd, Family: unix.NFPROTO_INET, Name: TableName}
-	return &Table{Mirror: nft.NewMirror(kernel), cfg: cfg, local: loopback{fd: fd, open: map[localPort]io.Closer{}}}, nil
+	local := map[localPort]io.Closer{}
+	return &Table{Mirror: nft.NewMirror(kernel), cfg: cfg, gates: newGates(fd, cfg.Cluster), local: loopback{fd: fd, open: local}}, nil
+}
+
+// Purge removes the table and its gates.
+func (t *Table) Purge() error {
+	err := t.Mirror.Purge()
+	for _, g := range t.gates {
+		err = errors.Join(err, g.Purge())
+	}
+	return err
 }
 
 // Close closes the namespace. The table stays, but the loopback addresses don't answer any more.
@@ -69,20 +80,26 @@ func (t *Table) Set(e netstack.Entrances) error {
 	if t.applied && slices.Equal(e.Ports, t.last.Ports) && slices.Equal(e.Fronts, t.last.Fronts) {
 		return t.local.set(e.Ports) // the text of a range would have thousands of lines
 	}
-	return t.apply(e, t.Mirror.Set)
+	return t.apply(e, (*nft.Mirror).Set)
 }
 
 // Sync is like Set, but compares with the kernel, and so repairs changes by others.
 func (t *Table) Sync(e netstack.Entrances) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.apply(e, t.Mirror.Sync)
+	return t.apply(e, (*nft.Mirror).Sync)
 }
 
-func (t *Table) apply(e netstack.Entrances, write func(string, nft.Compile) error) error {
-	err := write(e.String(), t.compile(e))
-	if err == nil && t.Writes() != t.swept {
-		err = t.forgetFlows(t.last, e)
+func (t *Table) apply(e netstack.Entrances, write func(*nft.Mirror, string, nft.Compile) error) error {
+	var err error
+	for _, g := range t.gates { // first, since the machine itself would refuse the clients of a guarded port
+		err = errors.Join(err, g.apply(e.Ports, write))
+	}
+
+	if failed := write(t.Mirror, e.String(), t.compile(e)); failed != nil {
+		err = errors.Join(err, failed)
+	} else if t.Writes() != t.swept {
+		err = errors.Join(err, t.forgetFlows(t.last, e))
 	}
 	t.applied = err == nil
 	if t.applied {

@@ -14,7 +14,7 @@
 //	chain client-2              the same, with a hash of the client's address
 //	chain number-0, number-1    look up the endpoint, dnat
 //	chain input                 refuse packets to services without pods
-//	chain postrouting           a pod that connects to itself is answered by the machine
+//	chain postrouting           a pod that connects to itself is answered by the machine; visitors get their addresses
 //
 // A change of a service only adds and removes elements of maps. Its cost depends on the number of
 // its endpoints, not on the number of services ([Table.Update]). A chain per service with a verdict

@@ -33,6 +33,7 @@ type content struct {
 	numbers   uint32  // number of endpoint maps
 	local     map[netip.Addr]struct{}
 	external  map[netip.Addr]struct{}
+	sources   map[netip.Addr]netip.Addr // of elsewhereEdit
 }
 
 func newContent() *content {
@@ -179,12 +180,13 @@ func (c *content) diffLocal(pods []netip.Addr) []edit {
 	return diffSet(localEdit{set: hairpinSet(), element: hairpin, have: c.local}, pods)
 }
 
-func (c *content) diffExternal(list []netip.Addr, source netip.Addr) []edit {
+func (c *content) diffExternal(sources map[netip.Addr]netip.Addr) []edit {
+	list := slices.Collect(maps.Keys(sources))
 	edits := diffSet(localEdit{set: externalSet(), element: externalElement, have: c.external}, list)
-	if len(edits) == 0 {
-		return nil
+	if maps.Equal(sources, c.sources) {
+		return edits
 	}
-	return append(edits, elsewhereEdit{list, source})
+	return append(edits, elsewhereEdit{sources})
 }
 
 func diffSet(e localEdit, want []netip.Addr) []edit {

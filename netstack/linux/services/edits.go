@@ -1,6 +1,7 @@
 package services
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -137,19 +138,22 @@ func (e localEdit) note(*content) {
 
 // elsewhereEdit writes the rules of elsewhereChain.
 type elsewhereEdit struct {
-	external []netip.Addr
-	source   netip.Addr
+	// sources has the source that replaces the clients of each load balancer.
+	sources map[netip.Addr]netip.Addr
 }
 
-func (e elsewhereEdit) cost() int { return len(e.external) }
+func (e elsewhereEdit) cost() int { return len(e.sources) }
 
 func (e elsewhereEdit) write(conn *nftables.Conn, _ *content) error {
 	chain := &nftables.Chain{Name: elsewhereChain, Table: ourTable()}
 	conn.FlushChain(chain)
-	for _, a := range e.external {
-		addRule(conn, chain, a.String(), comeBack(a, e.source))
+	for a, source := range e.sources { // the order has no effect
+		addRule(conn, chain, fmt.Sprint(a, asSource, source), comeBack(a, source))
 	}
 	return nil
 }
 
-func (elsewhereEdit) note(*content) {}
+func (e elsewhereEdit) note(have *content) { have.sources = e.sources }
+
+// asSource joins the two addresses in the comments of those rules.
+const asSource = " as "

@@ -90,7 +90,7 @@ func toElsewhere() []expr.Any {
 }
 
 // comeBack replaces the source of an outside client's connection to a load balancer's address with
-// this machine's address if its pod is on another machine. Otherwise the pod would answer the
+// one of this machine if its pod is on another machine. Otherwise the pod would answer the
 // client directly, and the client would not recognise the answer.
 func comeBack(external, source netip.Addr) []expr.Any {
 	return []expr.Any{
@@ -248,7 +248,8 @@ func fixed(cfg Config) []fixedRule {
 	reset, refused := refuse(cfg.Prefix)
 	prerouting := base("prerouting", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, nftables.ChainPriorityNATDest)
 	output := base("output", nftables.ChainTypeNAT, nftables.ChainHookOutput, nftables.ChainPriorityNATDest)
-	postrouting := base("postrouting", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource)
+	beforeHostPorts := nftables.ChainPriorityRef(*nftables.ChainPriorityNATSource - 1) // a pod may be behind both
+	postrouting := base("postrouting", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, beforeHostPorts)
 	external := append(isExternal(), &expr.Verdict{Kind: expr.VerdictJump, Chain: classesChain})
 	return []fixedRule{
 		{prerouting, why, toClasses(cfg.Prefix)},
@@ -261,6 +262,7 @@ func fixed(cfg Config) []fixedRule {
 		{input, "UDP to unused ports of a load balancer", closed(unix.IPPROTO_UDP)},
 		{postrouting, "a pod that connects to itself is answered by " + cfg.Source.String(), answerForItself(cfg.Source)},
 		{postrouting, "load balancers whose pods are elsewhere, through " + cfg.Source.String(), toElsewhere()},
+		{postrouting, "visitors from other machines are in " + netstack.VisitorPrefix.String(), showAsVisitor(cfg.Prefix)},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -41,6 +42,12 @@ func (t *Table) read() (have *content, whole bool, err error) {
 			have.classes = append(have.classes, c)
 		}
 	}
+	have.sources = map[netip.Addr]netip.Addr{}
+	for _, why := range rules[elsewhereChain] {
+		external, source, _ := strings.Cut(why, asSource)
+		a, _ := netip.ParseAddr(external) // isWhole notices other comments
+		have.sources[a], _ = netip.ParseAddr(source)
+	}
 	if err := t.readSets(have); err != nil {
 		return nil, false, err
 	}
@@ -64,7 +71,7 @@ func (t *Table) isWhole(have *content, rules map[string][]string) bool {
 		want[numberChain(n)] = []string{numberWhy(n)}
 	}
 	for a := range have.external {
-		want[elsewhereChain] = append(want[elsewhereChain], a.String())
+		want[elsewhereChain] = append(want[elsewhereChain], fmt.Sprint(a, asSource, have.sources[a]))
 	}
 	slices.Sort(want[elsewhereChain])
 	slices.Sort(rules[elsewhereChain])

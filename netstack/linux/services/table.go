@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/nft"
 	"starling.dev/starling/netstack/service"
@@ -82,14 +84,23 @@ func (t *Table) SetLocal(pods []netip.Addr) error {
 }
 
 // SetExternal sets the addresses of load balancers. Only ports of services answer there, and
-// connections to pods on other machines return through this one.
-func (t *Table) SetExternal(list []netip.Addr) error {
+// connections to pods on other machines return through this one. These pods see the clients as visitors, or for the addresses in
+// looksLocal as this machine.
+func (t *Table) SetExternal(list []netip.Addr, looksLocal ...netip.Addr) error {
+	sources := map[netip.Addr]netip.Addr{}
+	for _, a := range list {
+		sources[a] = netstack.VisitorAddress(netip.PrefixFrom(t.cfg.Source, netstack.MachineBits))
+		if slices.Contains(looksLocal, a) {
+			sources[a] = t.cfg.Source
+		}
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.have == nil {
 		return errUnread
 	}
-	return t.change(t.have.diffExternal(list, t.cfg.Source))
+	return t.change(t.have.diffExternal(sources))
 }
 
 // Sync compares the kernel's table with the wanted forwards and local pods, and changes what

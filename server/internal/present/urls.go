@@ -215,8 +215,12 @@ func (u *URLs) atMachines(o *lifecycle.Object) (list []string) {
 		if p.Name == "" {
 			continue
 		}
+		scheme := cmp.Or(schemeOf(p.Name, p.Pod), schemeOf(p.Name, p.Host))
+		if pod.ProtocolsOf(o.Fields).Only(p.Host) == "udp" {
+			scheme = ""
+		}
 		for _, a := range addresses {
-			list = append(list, portURL(cmp.Or(schemeOf(p.Name, p.Pod), schemeOf(p.Name, p.Host)), a, p.Host))
+			list = append(list, portURL(scheme, a, p.Host))
 		}
 	}
 	return list

@@ -209,3 +209,13 @@ func TestAMissingImageEndsARollout(t *testing.T) {
 		})
 	}
 }
+
+func TestRunPublishesUDP(t *testing.T) {
+	const app = "spec.containers.app."
+	var got *apiv1.ApplyRequest
+	taker(&got).typing(t, "run -d --name web -p 53:5353 -p 53:5353/udp x:1", "").wantOut(t)
+	wantEdits(t, got, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: web(), MustNotExist: true, Fields: api.Fields{
+		app + "image": api.Str("x:1"), app + "ports.port-53": "5353", app + "hostPorts.port-53": "53",
+		"spec.protocols": api.List("53/tcp", "53/udp"),
+	}})
+}

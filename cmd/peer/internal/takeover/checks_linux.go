@@ -108,6 +108,9 @@ func (t *Takeover) checkCluster(ctx context.Context, p *Plan) error {
 			return fmt.Errorf("%s exists on %s; delete it, or run `peer volume move %[1]s %[3]s`", c.Key, home, t.machine)
 		}
 	}
+	if err := t.checkSitePorts(p); err != nil {
+		return err
+	}
 	return t.checkFirewall(ctx, "critical")
 }
 

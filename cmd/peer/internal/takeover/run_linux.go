@@ -125,8 +125,13 @@ func (t *Takeover) open(ctx context.Context, p *Plan) error {
 		return err
 	}
 
+	exempt, err := t.keepOpen(ctx, p)
+	if err != nil {
+		return err
+	}
+
 	t.Say("opening ports and sites")
-	done, err := t.journal.write(ctx, stageDone, t.message(), p.edits...)
+	done, err := t.journal.write(ctx, stageDone, t.message(), slices.Concat(p.edits, exempt)...)
 	if len(done.GetOutcomes()) > 0 {
 		done.Warnings = nil // the plan had them
 		t.Applied(done)

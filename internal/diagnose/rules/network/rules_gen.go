@@ -18,6 +18,11 @@ var ConnectionsRules = rules.Set[Connections]{
 	connectionsHeld,
 }
 
+// FirewalledRules holds the rules over [Firewalled].
+var FirewalledRules = rules.Set[Firewalled]{
+	portFirewalled,
+}
+
 // LookupsRules holds the rules over [Lookups].
 var LookupsRules = rules.Set[Lookups]{
 	fencedLookup,

@@ -13,4 +13,5 @@ func TestRules(t *testing.T) {
 	rulestest.Run(t, ConnectionsRules)
 	rulestest.Run(t, PoolAddressRules)
 	rulestest.Run(t, OpenProjectRules)
+	rulestest.Run(t, FirewalledRules)
 }

@@ -15,8 +15,10 @@ import (
 // urlsTimeout bounds the questions about URLs. The change is written by then, and must not fail or hang for them.
 const urlsTimeout = 2 * time.Second
 
-// printURLs says where the edited objects are reached. It names each URL once, if possible with its app.
+// printURLs says where the edited objects are reached, and where not. It names each URL once, if possible with its app.
 func printURLs(ctx context.Context, c *command.Parts, edits []*apiv1.Edit) {
+	defer printClosedPorts(ctx, c, edits)
+
 	ctx, cancel := context.WithTimeout(ctx, urlsTimeout)
 	defer cancel()
 

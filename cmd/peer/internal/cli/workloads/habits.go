@@ -1,15 +1,18 @@
 package workloads
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/spf13/pflag"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
 )
 
 // addDockerFlags lets `peer run` take the form --name NAME IMAGE ARGS.
@@ -46,10 +49,12 @@ func (f *podFlags) fromDocker(args []string, dash int) ([]string, error) {
 	return append([]string{f.name}, args...), nil
 }
 
-var publishedPort = regexp.MustCompile(`^(127\.0\.0\.1:)?([1-9]\d*):([1-9]\d*)$`)
+var publishedPort = regexp.MustCompile(`^(127\.0\.0\.1:)?([1-9]\d*):([1-9]\d*)(/tcp|/udp)?$`)
 
 // publish adds the values of -p to the container at a path.
 func publish(fields api.Fields, container string, list []string) error {
+	var protocols []string
+	mappings := map[string]string{} // by the machine's port
 	for _, value := range list {
 		m := publishedPort.FindStringSubmatch(value)
 		if m == nil {
@@ -61,10 +66,17 @@ func publish(fields api.Fields, container string, list []string) error {
 		if isLoopback {
 			forwarded = ".loopbackPorts"
 		}
-		if fields.Has(api.Child(container+".ports", name)) {
+		protocol := outer + cmp.Or(m[4], "/tcp")
+		if slices.Contains(protocols, protocol) || cmp.Or(mappings[outer], m[1]+inner) != m[1]+inner {
 			return fmt.Errorf("-p %s: the machine's port %s is given twice", value, outer)
 		}
+		protocols = append(protocols, protocol)
+		mappings[outer] = m[1] + inner
 		fields[api.Child(container+".ports", name)], fields[api.Child(container+forwarded, name)] = inner, outer
+	}
+
+	if slices.ContainsFunc(protocols, func(p string) bool { return strings.HasSuffix(p, "/udp") }) { // TCP is the default
+		fields[pod.FieldProtocols] = api.List(protocols...)
 	}
 	return nil
 }

@@ -1,0 +1,40 @@
+package specs
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds/pod"
+)
+
+// firewallsTimeout bounds the questions about firewalls, for which all machines run their checks.
+const firewallsTimeout = 5 * time.Second
+
+// printClosedPorts names the host ports of the edited workloads that a machine's firewall closes, and the commands that open them.
+func printClosedPorts(ctx context.Context, c *command.Parts, edits []*apiv1.Edit) {
+	ctx, cancel := context.WithTimeout(ctx, firewallsTimeout)
+	defer cancel()
+
+	peer, answers := c.Conn.Peer(), make([]*apiv1.WhyResponse, len(edits))
+	var asking sync.WaitGroup
+	for i, e := range edits {
+		if pod.HasHostPorts(e.GetFields()) {
+			asking.Go(func() { answers[i], _ = peer.Why(ctx, &apiv1.WhyRequest{Key: e.GetKey()}) }) // the change is written anyway
+		}
+	}
+	asking.Wait()
+
+	var told []string
+	for _, answer := range answers {
+		for _, f := range answer.GetFindings() { // they include those of dependencies
+			if f.GetCode() == pod.PortFirewalled && !slices.Contains(told, f.GetRule()) {
+				c.Term.Say("%s. %s", f.GetRule(), f.GetRemedy())
+				told = append(told, f.GetRule())
+			}
+		}
+	}
+}
