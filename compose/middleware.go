@@ -191,6 +191,8 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 	case "basicauth.removeheader":
 		if proxy.IsTrue(value) {
 			o.set("headers.request.Authorization", api.Str(""))
+		} else {
+			o.set("auth.passPassword", "true")
 		}
 	case "forwardauth.address":
 		return o.forwardAuth(p, value)

@@ -56,8 +56,9 @@ type Follower struct {
 	errorPages    errorPages
 	healthCheck   healthCheck
 	failovers     quickFailovers
-	siteFilter    namespaceFilter // keeps the sites out of served whose certificates this machine may not have
-	inStep        bool            // the kernel's table is known to match the directory
+	passingLogins map[api.Key]bool // see [passingLogins]
+	siteFilter    namespaceFilter  // keeps the sites out of served whose certificates this machine may not have
+	inStep        bool             // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time
 	// leaving and departed list the pods that have left a service, and those that are gone, until their flows are forgotten.
 	leaving, departed []netip.Addr
@@ -224,6 +225,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 		for _, s := range f.subscriptions {
 			s.read(c.Changes)
 		}
+		f.passingLogins = passingLogins(c.Cluster(nil), f.served)
 		unneeded := f.stopping.review(f.updatePod)
 		f.readKeptPorts(c.Cluster(nil))
 		f.change.GoneServices = append(f.change.GoneServices, unneeded...)

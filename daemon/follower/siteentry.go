@@ -68,8 +68,8 @@ func (v secretValues) get(key api.Key, name string) string {
 	return ""
 }
 
-// fill returns a copy of a site's entry with the values of its secrets.
-func (v secretValues) fill(s site.Site) site.Site {
+// fill returns a copy of a site's entry with the values of its secrets. passesLogin says that it has the exemption for that.
+func (v secretValues) fill(s site.Site, passesLogin bool) site.Site {
 	certificate := secret.Key(s.Namespace, s.TLS.Secret)
 	s.TLS.PEM, s.TLS.Thumbprint = v.get(certificate, host.ValuePEM), v.get(certificate, host.ValueThumbprint)
 
@@ -82,6 +82,7 @@ func (v secretValues) fill(s site.Site) site.Site {
 		if r.Options != nil && r.Options.Basic != nil {
 			options := *r.Options
 			options.Basic = v.users(secret.Key(s.Namespace, options.Basic.Secret))
+			options.Basic.Consume = r.Options.Basic.Consume && !passesLogin
 			s.Routes[i].Options = &options
 		}
 	}

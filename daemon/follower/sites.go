@@ -95,7 +95,7 @@ func (f *Follower) Sites() []site.Site {
 func (f *Follower) sitesLocked() []site.Site {
 	list := sorted(f.served)
 	for i, s := range list {
-		list[i] = secretValues{f.secrets, f.cfg.Secret}.fill(s)
+		list[i] = secretValues{f.secrets, f.cfg.Secret}.fill(s, f.passingLogins[s.Key])
 		list[i].ErrorPage = f.errorPages.pages[s.Key]
 	}
 	return list

@@ -26,7 +26,8 @@ type Topic struct {
 // Topics returns all topics.
 func Topics() []Topic {
 	return []Topic{
-		bothProtocols(), localVisitors(), metadata(), openProject(), pastFirewall(), plainLinks(), plainSites(), unnamedProxy(),
+		bothProtocols(), localVisitors(), metadata(), openProject(), passedLogin(),
+		pastFirewall(), plainLinks(), plainSites(), unnamedProxy(),
 	}
 }
 

@@ -56,6 +56,9 @@ func optionFields() []api.Field {
 			Path: at + ".auth.askFirst", Type: api.TypeStrings, Since: features.Guest,
 			Doc: "Further deployments or services that must admit each request, such as a list of banned addresses. They are written " +
 				"like forward, and asked before it, in this order. The pod gets none of their headers.",
+		}, api.Field{
+			Path: at + ".auth.passPassword", Type: api.TypeBool, Since: features.Privacy,
+			Doc: "Whether the pod gets the header Authorization with the password of basic. It always gets the user in X-Forwarded-User.",
 		})
 	}
 	return append(fields, api.Field{

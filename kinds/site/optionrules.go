@@ -213,6 +213,9 @@ func authRules(f api.Fields, auth string, add api.Report) {
 		add(auth, "auth has none and a way to authenticate; choose one")
 	}
 
+	if f.Has(auth+".passPassword") && !f.Has(auth+".basic") {
+		add(auth+".passPassword", "the password is that of basic; set that too")
+	}
 	if f.Has(auth+".copyHeaders") && !f.Has(auth+".forward") {
 		add(auth+".copyHeaders", "the headers come from the service in forward; set that too")
 	}

@@ -41,7 +41,7 @@ func Options(site api.Key, f api.Fields, r Route) *routing.Options {
 
 	auth := authOf(f, r.At)
 	if f.Has(auth + ".basic") {
-		o.Basic = &routing.Basic{Secret: f.String(auth + ".basic")}
+		o.Basic = &routing.Basic{Secret: f.String(auth + ".basic"), Consume: !f.Bool(auth + ".passPassword")}
 	}
 	if f.Has(auth + ".forward") {
 		o.Forward = new(forwardOf(site, f.String(auth+".forward")))

@@ -34,12 +34,12 @@ func TestRoutesInheritOptions(t *testing.T) {
 	const inherited = `"RequestHeaders":{"a":"site","b":"site"},"Compress":true}`
 	const office, reserved = `{"Allow":["10.0.0.0/8"],`, `"Reserved":["X-Forwarded-User","User"],`
 	want := []string{
-		office + reserved + `"Basic":{"Secret":"users"},` + inherited,
-		office + reserved + `"Basic":{"Secret":"users"},"Strip":"/a","RequestHeaders":{"a":"site","b":"route"}}`,
+		office + reserved + `"Basic":{"Secret":"users","Consume":true},` + inherited,
+		office + reserved + `"Basic":{"Secret":"users","Consume":true},"Strip":"/a","RequestHeaders":{"a":"site","b":"route"}}`,
 		`{"Allow":["::1/128"],` + reserved +
 			`"Forward":{"Namespace":"sso","Service":"login","Port":"http","Target":"/v","Copy":["User","cookie"]},` + inherited,
 		office + reserved + inherited,
-		office + `"Redirect":{"From":"/d","To":"/a","Permanent":false},` + reserved + `"Basic":{"Secret":"users"},` + inherited,
+		office + `"Redirect":{"From":"/d","To":"/a","Permanent":false},` + reserved + `"Basic":{"Secret":"users","Consume":true},` + inherited,
 	}
 	for i, r := range Routes(f) {
 		if got, _ := json.Marshal(Options(api.Key{Namespace: "shop"}, f, r)); string(got) != want[i] {

@@ -129,6 +129,17 @@ func TestRedirects(t *testing.T) {
 	f.expect(f.send(`GET shop.example/home//\other.example`), 307, "[/other.example]")
 }
 
+func TestThePodGetsTheSitesPasswordOnlyIfAsked(t *testing.T) {
+	users := map[string]string{"ada": "pw"}
+	f := newFront(t, named("a", nil, with("/", routing.Options{Basic: &routing.Basic{Users: users, Consume: true}}),
+		with("/passed", routing.Options{Basic: &routing.Basic{Users: users}}), to("/open", "web")))
+	const login = "YWRhOnB3"
+
+	f.expect(f.send("GET a/", "Authorization: Basic "+login), 200, "X-Forwarded-User:[ada]", "!"+login)
+	f.expect(f.send("GET a/passed", "Authorization: Basic "+login), 200, login)
+	f.expect(f.send("GET a/open", "Authorization: Basic "+login), 200, login)
+}
+
 func TestBasicAuthentication(t *testing.T) {
 	hash, _ := bcrypt.GenerateFromPassword([]byte("pw"), bcrypt.MinCost)
 	const unsupported = "$6$salt$hash"

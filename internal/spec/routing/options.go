@@ -104,6 +104,8 @@ type Basic struct {
 	Secret string // its name, in the site's namespace
 	// Users holds the password of each user, or a hash of it. It is empty while the machine lacks the secret.
 	Users map[string]string `json:",omitempty"`
+	// Consume removes the header Authorization from a request that has passed.
+	Consume bool `json:",omitempty"`
 }
 
 // Forward asks a service whether to admit each request.

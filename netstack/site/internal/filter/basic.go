@@ -62,6 +62,9 @@ func (p *passwords) authenticate(w http.ResponseWriter, r *http.Request, b *rout
 		return false
 	}
 
+	if b.Consume {
+		r.Header.Del("Authorization")
+	}
 	r.Header.Set(routing.UserHeader, user)
 	return true
 }
