@@ -69,6 +69,9 @@ func Upload[T any](ctx context.Context, call func(context.Context) (*connect.Cli
 // RoundTrip sends a plain HTTP request to the peer, such as one for its registry at http://peer/v2/.
 func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) { return c.http.Do(r) }
 
+// OnTerminal tells the peer that a person reads its answers on a terminal, so that they may show a generated password. Call it first.
+func (c *Client) OnTerminal() { c.http.onTerminal = true }
+
 // Close closes idle connections.
 func (c *Client) Close() {
 	c.http.calls.CloseIdleConnections()
@@ -85,10 +88,15 @@ type transports struct {
 	streams *http.Transport
 	// opener takes the requests for streams, and passes them on.
 	opener http.RoundTripper
+
+	onTerminal bool
 }
 
 // Do sends a request of package connect.
 func (t *transports) Do(r *http.Request) (*http.Response, error) {
+	if t.onTerminal {
+		r.Header.Set(apiv1.TerminalHeader, "1")
+	}
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/connect+") {
 		return t.opener.RoundTrip(cancelable(r))
 	}

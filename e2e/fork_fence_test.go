@@ -121,7 +121,8 @@ func TestAForkIsFenced(t *testing.T) {
 	says(t, made.String(), "exit code 0", "hostPorts", "http://pr.example.com/")
 	staysIn(t, "at first", ways, c.fencedPodsOf(t, "pr"))
 	c.forkWorksInside(t)
-	c.forkSiteIsPrivate(t, regexp.MustCompile(`the password (\w+)`).FindStringSubmatch(made.err)[1])
+	says(t, made.err, "peer secret reveal pr/fork-login preview")
+	c.forkSiteIsPrivate(t, strings.TrimSpace(c.must(t, 1, "secret", "reveal", "pr/fork-login", "preview")))
 
 	refuses(t, c.ask(t, 1, "", "delete", "namespace/pr"), "holds the fence")
 	c.apply(t, 1, "alice", "{kind: Namespace, name: pr, spec: {quota: {pods: 9}}, lifecycle: {fork: {source: shop, allow: [0.0.0.0/0]}}}")

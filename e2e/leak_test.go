@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,14 +25,10 @@ import (
 // secrets has a key for each value that the running test has set or was shown. Its lab is searched for them at its end.
 var secrets sync.Map
 
-var backupPassword = regexp.MustCompile(`got the password (\w+)`)
-
 // noteSecrets remembers the secrets of a command.
 func noteSecrets(args []string, input string, a answer) {
 	line, value := strings.Join(args, " "), ""
-	switch shown := backupPassword.FindStringSubmatch(a.err); {
-	case shown != nil:
-		value = shown[1]
+	switch {
 	case strings.Contains(line, "secret set "):
 		value = input
 	case strings.Contains(line, "secret reveal "):

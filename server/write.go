@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/hex"
 
+	"connectrpc.com/connect"
+
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
@@ -31,6 +33,8 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 	}
 
 	set := setOf(req, edits)
+	call, isCall := connect.CallInfoForHandlerContext(ctx)
+	set.OnTerminal = isCall && call.RequestHeader().Get(apiv1.TerminalHeader) != ""
 	set.Record.Commit, set.Record.TrialMs = req.GetCommit(), req.GetTrialMs()
 	if set.Record.TrialMs > 0 {
 		set.Record.Namespace = project.Of(keysOf(edits))
@@ -47,6 +51,7 @@ func keysOf(edits []peer.Edit) (keys []api.Key) {
 
 func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 	set := changes.Set{Author: req.GetAuthor(), Message: req.GetMessage(), Edits: edits, Snapshots: changes.DefaultSnapshots}
+	set.Authored = true
 	set.Consent = destruction.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
 	set.Sources = map[api.Key]string{}
 	for _, e := range req.GetEdits() {

@@ -43,3 +43,6 @@ func (m *MachinesResponse) Self() *MachineInfo {
 	}
 	return nil
 }
+
+// TerminalHeader is in a request whose answer a person reads on a terminal. Only then does a warning show a generated password.
+const TerminalHeader = "Starling-Terminal"

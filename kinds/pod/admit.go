@@ -17,10 +17,6 @@ import (
 
 // warn implements [lifecycle.Admission.Warn] for every spec that has the fields of a pod.
 func warn(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
-	for _, name := range PlainPasswords(r.Given) {
-		list = append(list, fmt.Sprintf("%s: %s looks like a password, and the history keeps it in clear text; see `peer help secret`",
-			r.Key, name))
-	}
 	if weak := Weakened(r.Given); len(weak) > 0 {
 		list = append(list, fmt.Sprintf("%s is less isolated from its machine: %s", r.Key, strings.Join(weak, ", ")))
 	}

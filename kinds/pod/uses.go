@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/secret"
@@ -224,24 +222,6 @@ func Effects(f api.Fields, source api.Key, changed func(name string) bool) (list
 	return list
 }
 
-var (
-	passwordInURL = lazy.Regexp(`://[^/:@\s]*:[^/@\s]+@`)
-	switchValue   = lazy.Regexp(`(?i)^(|0|1|yes|no|true|false)$`)
-)
-
-// PlainPasswords returns the environment variables of a spec that seem to hold a password in clear text.
-func PlainPasswords(f api.Fields) (names []string) {
-	for _, c := range containersOf(f).All() {
-		for name, value := range c.Env().All() {
-			looksSecret := IsSecretName(name) && !switchValue().MatchString(value) || passwordInURL().MatchString(value)
-			if looksSecret && !strings.Contains(value, "${secret/") {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
-}
-
 // referenceRules checks the references in the text at a path.
 func referenceRules(text, path string, add api.Report) {
 	for _, u := range references(text) {
@@ -277,9 +257,4 @@ func useRules(f api.Fields, container string, add api.Report) {
 			add(mount+".unpack", "only a config or secret can be unpacked")
 		}
 	}
-}
-
-// IsSecretName reports whether the name of a variable suggests a secret, as MYSQL_PWD and REDISPASS do.
-func IsSecretName(name string) bool {
-	return secretname.Is(name)
 }

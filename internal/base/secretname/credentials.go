@@ -25,6 +25,8 @@ var (
 	assignment = lazy.Regexp(`([A-Za-z][\w.-]*)["']?[ \t]*(?:=>|=|:[ \t]|["']:|["'],)[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\s;&"']+))`)
 	// directive matches a setting without an equals sign, as in redis.conf or a command's flag.
 	directive = lazy.Regexp(`(?m)(?:^[ \t]*|--)([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"'=:-][^\s;]*))(?:;|[ \t]*$|[ \t]+-)`)
+	// expression matches a setting's value that is code, or a placeholder of a template.
+	expression = lazy.Regexp(`^(\$\{|\{\{|%\(|\$[A-Z_]+$|[A-Za-z_.]+[(\[]|(this|self|process|config|req)\.)`)
 
 	address     = lazy.Regexp(`://[^\s"'<>]*`)
 	urlPassword = lazy.Regexp(`^://[^:/]*:(\D.*|\d+[^\d/].*|\d+)@`)
@@ -142,7 +144,7 @@ func inPath(address string, isHook bool) (found []string) {
 // inSettings returns the values of those settings in a text that are named like a credential.
 func inSettings(text string) (found []string) {
 	for _, m := range directive().FindAllStringSubmatch(text, -1) {
-		if value := m[2] + m[3] + m[4]; hintOf(m[1]) == certain && isWhole(certain, value) {
+		if value := m[2] + m[3] + m[4]; hintOf(m[1]) == certain && isWhole(certain, value) && !expression().MatchString(value) {
 			found = append(found, value)
 		}
 	}
@@ -156,7 +158,7 @@ func inSettings(text string) (found []string) {
 		m := assignment().FindStringSubmatch(rest[at[0]:at[1]])
 		value := m[2] + m[3] + m[4]
 		says := hintOf(m[1])
-		if (says == certain && isWhole(says, value)) || (says == likely && looksRandom(value)) {
+		if (says == certain && isWhole(says, value) && !expression().MatchString(value)) || (says == likely && looksRandom(value)) {
 			found = append(found, value)
 			rest = rest[at[1]:]
 		} else {

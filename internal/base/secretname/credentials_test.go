@@ -57,6 +57,7 @@ func TestCredentialsAreFoundByNameOrForm(t *testing.T) {
 		{"WEBHOOK_URL", "https://n8n.example.com/api/webhook", ""},
 		{"DATABASE_URL", "postgres://shop@db:5432/shop", ""},
 		{"PROFILE", "https://example.com:8443/users/@alice", ""},
+		{"app.py", "password = os.environ['DB']\ntoken: ${TOKEN}\n", ""},
 		{"nginx.conf", "location / {\n  proxy_pass http://web:8080;\n}\n", ""},
 	} {
 		want := strings.Fields(tt.want)

@@ -1,7 +1,6 @@
 package admit
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -95,7 +94,6 @@ func TestEditsThatPartAProgramFromItsData(t *testing.T) {
 		"deleted, rolled back":  {[]peer.Edit{revived}, "gets a new address"},
 	} {
 		got := Warnings(cluster, c.edits, func(api.Key) (int64, bool) { return 0, false }, nil)
-		got = slices.DeleteFunc(got, func(w string) bool { return strings.Contains(w, "ADMIN_PASS looks like a password") })
 		if (c.want == "" && len(got) > 0) || (c.want != "" && (len(got) != 1 || !strings.Contains(got[0], c.want))) {
 			t.Errorf("%s: the warnings are %q, want %q", name, got, c.want)
 		}

@@ -30,7 +30,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 	if err != nil {
 		return nil, err
 	}
-	prepared, err := w.prepare(ctx, set.Edits, admit.Plan)
+	prepared, err := w.prepare(ctx, set.Edits, admit.Plan, false)
 	if err != nil {
 		return nil, wire.Error(err)
 	}
@@ -38,7 +38,7 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 	var plans []peer.ObjectPlan
 	var wanted rollback.Plan
 	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if fault = w.Privileges.MayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
+		if fault = cmp.Or(w.Privileges.MayWeaken(access.CallerOf(ctx), c, edits), set.checkPasswords(c, edits)); fault != nil {
 			return fault
 		}
 		plans, fault = c.Plan(who, edits)

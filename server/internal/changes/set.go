@@ -18,6 +18,10 @@ type Set struct {
 	Message string
 	Edits   []peer.Edit
 	Mode    admit.Mode
+	// Authored says that the caller wrote the edits. Those of a rollback or a fork only repeat what the history has.
+	Authored bool
+	// OnTerminal says that a person reads the answer on a terminal, so that it may show a generated password.
+	OnTerminal bool
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
 
@@ -35,6 +39,13 @@ type Set struct {
 	TagPrefix string
 	// Precondition runs after the snapshots, which may take long. Its error cancels the write. Optional.
 	Precondition func(context.Context) error
+}
+
+func (s Set) checkPasswords(c *peer.Core, edits []peer.Edit) *api.Error {
+	if !s.Authored {
+		return nil
+	}
+	return admit.CheckPasswords(c, edits)
 }
 
 // Snapshots selects which of the volumes that a change set affects get a snapshot first.

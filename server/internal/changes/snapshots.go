@@ -35,7 +35,7 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 	if err != nil {
 		return p, err
 	}
-	prepared, err := w.prepare(ctx, set.Edits, admit.Plan)
+	prepared, err := w.prepare(ctx, set.Edits, admit.Plan, false)
 	if err != nil {
 		return p, wire.Error(err)
 	}

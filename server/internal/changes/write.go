@@ -116,7 +116,7 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 		defer w.Vault.Writing.Unlock()
 		writing = context.WithoutCancel(ctx) // the change must not be written after the unlock
 	}
-	prepared, err := w.prepare(writing, edits, set.Mode)
+	prepared, err := w.prepare(writing, edits, set.Mode, set.OnTerminal)
 	if err == nil && len(prepared.Items) > 0 {
 		err = w.Vault.Put(prepared.Items...)
 	}
@@ -146,8 +146,9 @@ func (w Writer) authorize(ctx context.Context, set Set, edits []peer.Edit) (stri
 	return author, nil
 }
 
-func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode) (admit.Prepared, error) {
-	unattended := access.CallerOf(ctx).User.IsToken()
+func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode, onTerminal bool) (admit.Prepared, error) {
+	unattended := !onTerminal || access.CallerOf(ctx).User.IsToken() // a CI job may have a terminal too
+
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
 	destruction.DropUnset(prepared.Edits)
 	return prepared, err
@@ -165,7 +166,7 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
 			refusal = cmp.Or(set.checkForks(c, p.Edits), w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits))
 			if refusal == nil {
-				refusal = set.checkLosses(c, who, p.Edits)
+				refusal = cmp.Or(set.checkPasswords(c, p.Edits), set.checkLosses(c, who, p.Edits))
 			}
 			return refusal == nil && look(c)
 		}

@@ -92,6 +92,10 @@ func (c *Connection) Peer() *client.Client {
 		path, _ := c.SocketPath()
 		c.client = client.New(path)
 	}
+
+	if terminal.IsTerminal(c.term.RawErrs) {
+		c.client.OnTerminal()
+	}
 	return c.client
 }
 

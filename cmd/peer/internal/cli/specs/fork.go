@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/internal/base/progress"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
@@ -179,7 +180,7 @@ func showCopying(ctx context.Context, c *command.Parts, name string, copies []*a
 func sayLogin(c *command.Parts, name string, done *apiv1.ForkResponse) {
 	switch settings, _ := fork.Read(name, done.GetSettings()); {
 	case settings.Public || len(settings.Hosts) == 0:
-	case done.GetPassword() != "":
+	case done.GetPassword() != "" && terminal.IsTerminal(c.Term.RawErrs):
 		c.Term.Say("its sites ask for the user %s and the password %s", fork.LoginUser, done.GetPassword())
 	default:
 		c.Term.Say("its sites ask for the user %s; `peer secret reveal %s/%s %[1]s` prints the password", fork.LoginUser, name, fork.LoginSecret)
