@@ -27,7 +27,7 @@ import (
 	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/diagnose/alerting"
-	"starling.dev/starling/internal/diagnose/mask"
+	"starling.dev/starling/internal/logs/mask"
 	"starling.dev/starling/internal/logs/podlogs"
 	"starling.dev/starling/internal/logs/shipping"
 	"starling.dev/starling/internal/machine/apparmor"
@@ -100,6 +100,7 @@ type Daemon struct {
 	placedVolumes placed.Volumes
 	puller        images.Puller
 	secrets       secrets.Reader
+	credentials   mask.Source
 }
 
 // Open opens the data directory and builds the peer. In a new directory, it begins a cluster.
@@ -184,6 +185,7 @@ func (d *Daemon) connect(context.Context) error {
 	d.syncStore = newSyncStore(d)
 	d.puller.Core = d.core
 	d.secrets = secrets.Reader{Vault: d.vault, Transport: d.mesh.Transport, Membership: d.mesh.Membership}
+	d.credentials.Core, d.credentials.Value = d.core, d.secrets.Stored
 	d.tunnelPaths = tunnels.Paths{
 		Device: d.tunnels, Cluster: d.facts.Cluster, Links: d.mesh.Paths(), Trust: d.verifier.Snapshot,
 		Members: d.mesh.Membership.Members, Ping: d.mesh.Transport.Ping,
@@ -218,4 +220,4 @@ func (d *Daemon) connect(context.Context) error {
 // name returns this machine's name.
 func (d *Daemon) name() string { return d.home.SelfKey().Name }
 
-func (d *Daemon) masks() mask.Source { return mask.Source{Core: d.core, Value: d.secrets.Stored} }
+func (d *Daemon) masks() *mask.Source { return &d.credentials }

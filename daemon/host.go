@@ -30,7 +30,7 @@ func (d *Daemon) buildHost(context.Context) error {
 	cluster := d.home.Log.Cluster()
 	values := secrets.Certificates{Core: d.core, Reader: &d.secrets, Apply: d.api.Apply, Started: time.Now()}
 	d.host = machineHost{
-		Versions: secrets.Versions{Core: d.core, Vault: d.vault},
+		deliveries: deliveries{secrets.Versions{Core: d.core, Vault: d.vault}, d.masks(), d.logs, d.cfg.Logger},
 		Certifier: acme.Client{
 			Secrets:    values,
 			MachineKey: d.home.Key, Servers: d.follower.SiteAddresses, Now: time.Now, Unstored: new(sync.Map), Windows: new(sync.Map),
@@ -54,7 +54,7 @@ func (d *Daemon) buildHost(context.Context) error {
 
 // machineHost gives steps access to this machine.
 type machineHost struct {
-	secrets.Versions
+	deliveries
 	host.Certifier
 	host.Refresher
 	host.Syncer

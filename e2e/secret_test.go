@@ -146,9 +146,11 @@ func TestChangedConfigRollsOut(t *testing.T) {
 	config := func(greeting, page string) string {
 		return join("kind: Config\nname: web\nspec: {values: {greeting: "+greeting+"}}\n", "kind: Config\nname: pages\nspec: {files: {index.html: "+page+"}}\n")
 	}
-	uses := "      env: {GREETING: \"${config/web:greeting}\", DB_PASSWORD: oops}\n      mounts: {pages: {config: pages, path: /www}}\n      onChange: SIGHUP\n"
+	uses := "      env: {GREETING: \"${config/web:greeting}\"}\n      mounts: {pages: {config: pages, path: /www}}\n      onChange: SIGHUP\n"
 	spec := strings.NewReplacer("replicas: 5", "replicas: 2", "      ports:", uses+"      ports:").Replace(shop)
-	says(t, c.apply(t, 1, "alice", spec).err, "DB_PASSWORD looks like a password")
+	inClear := strings.Replace(spec, "env: {", "env: {DB_PASSWORD: oops, ", 1)
+	refuses(t, c.ask(t, 1, inClear, "apply", "-f", "-"), "peer secret set default/web DB_PASSWORD")
+	c.apply(t, 1, "alice", spec)
 	until(t, "the deployment says what it lacks", func() bool {
 		return strings.Contains(c.must(t, 1, "why", "deployment/web"), "config/web, which does not exist")
 	})
@@ -175,11 +177,11 @@ func TestChangedConfigRollsOut(t *testing.T) {
 }
 
 // The value of user is too short to be masked.
-func TestOutputOfPodWithSecretStaysOutOfItsStatus(t *testing.T) {
+func TestOutputOfPodWithShortPasswordStaysOutOfItsStatus(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/app", "secret/db")
 	failing := strings.NewReplacer("  require: {node.hostname: m3}\n", "", `user: "1000"`, "args: [--nonsense]")
-	c.apply(t, 1, "alice", failing.Replace(withSecret))
+	c.apply(t, 1, "alice", failing.Replace(strings.Replace(withSecret, "generate: {password: 32}, values: {", "values: {password: short, ", 1)))
 	var why string
 	until(t, "the container has failed", func() bool {
 		why = c.must(t, 1, "why", "app")
@@ -190,7 +192,7 @@ func TestOutputOfPodWithSecretStaysOutOfItsStatus(t *testing.T) {
 	}
 }
 
-func TestStatusMasksTheValuesOfSecrets(t *testing.T) {
+func TestStatusAndLogsMaskCredentials(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/masked", "secret/masked")
 	// The program prints its usage, which contains the value.
@@ -210,6 +212,19 @@ spec:
 		return strings.Contains(why, "exited with code")
 	})
 	says(t, why, "bytes of memory ***")
+
+	for n := 1; n <= 3; n++ {
+		says(t, c.must(t, n, "logs", "pod/masked", "--grep", "bytes of memory"), "bytes of memory ***")
+		says(t, c.must(t, n, "logs", "pod/masked", "--raw"), "to fill at the start")
+	}
+
+	c.must(t, 1, "delete", "pod/masked")
+	until(t, "the pod is gone", func() bool { return c.ask(t, 1, "", "get", "pod/masked").code != 0 })
+	c.must(t, 1, "delete", "secret/masked", "--now", "--yes")
+	until(t, "all have erased the value", func() bool { return c.ask(t, 1, "", "secret", "check", "masked").code == 0 })
+	c.apply(t, 1, "alice", `{kind: Secret, name: masked, spec: {values: {password: another}}}`)
+	says(t, c.must(t, 2, "logs", "pod/masked", "--all"), "bytes of memory ***")
+	says(t, c.must(t, 2, "logs", "pod/masked", "--all", "--raw"), "to fill at the start")
 }
 
 func TestCheckFindsDamagedValue(t *testing.T) {

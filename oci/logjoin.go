@@ -20,10 +20,11 @@ type lineJoiner struct {
 	limit int
 	// begun means that a part was added. gap means that parts after it were deleted before they could be read.
 	begun, gap bool
-	// open holds the unfinished line of Stdout and of Stderr: its last part, and its text so far.
+	// open holds the unfinished line of Stdout and of Stderr: its last part, its text so far, and whether its beginning was passed on.
 	open [2]struct {
-		last LogLine
-		text strings.Builder
+		last      LogLine
+		text      strings.Builder
+		continued bool
 	}
 }
 
@@ -39,6 +40,9 @@ func (j *lineJoiner) add(part LogLine, each func(LogLine) error) error {
 			return err
 		}
 	}
+	if part.Run != j.run {
+		j.open[0].continued, j.open[1].continued = false, false
+	}
 	j.run, j.begun, j.gap = part.Run, true, false
 
 	stream := 0
@@ -47,7 +51,7 @@ func (j *lineJoiner) add(part LogLine, each func(LogLine) error) error {
 	}
 	open := &j.open[stream]
 
-	if open.text.Len() == 0 && !part.Partial {
+	if open.text.Len() == 0 && !open.continued && !part.Partial {
 		return each(part)
 	}
 
@@ -92,8 +96,9 @@ func (j *lineJoiner) flush(each func(LogLine) error) error {
 func (j *lineJoiner) emit(stream, keep int, partial bool, each func(LogLine) error) error {
 	open := &j.open[stream]
 	line, text := open.last, open.text.String()
-	line.Text, line.Partial = text[:len(text)-keep], partial
+	line.Text, line.Partial, line.Continued = text[:len(text)-keep], partial, open.continued
 
+	open.continued = partial
 	open.text.Reset()
 	open.text.WriteString(text[len(text)-keep:])
 	return each(line)

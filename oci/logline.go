@@ -21,6 +21,8 @@ type LogLine struct {
 	Text string
 	// Partial means that the line continues in the next one of its stream.
 	Partial bool
+	// Continued means that the line before it in its stream was partial.
+	Continued bool
 }
 
 // A line in a segment has the form "TIME S F TEXT\n". TIME is in UTC with nine digits of a

@@ -27,6 +27,11 @@ func LogDirs(stateDir string) (map[string]string, error) {
 	return dirs, err
 }
 
+// LogDir returns the directory that [LogDirs] has for one pod.
+func LogDir(stateDir, podID string) string {
+	return (&Runtime{cfg: Config{StateDir: stateDir}}).logDir(podID, "")
+}
+
 // LogPosition is a place in a container's log. The zero value is the beginning.
 type LogPosition struct {
 	Run, Part uint64

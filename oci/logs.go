@@ -34,6 +34,8 @@ type LogOptions struct {
 	Until time.Time
 	// Grep selects only the lines that it matches, with or without their escape sequences and a final \r. Tail counts these.
 	Grep *regexp.Regexp
+	// Mask returns the text that replaces that of a line, before Grep sees it. Optional.
+	Mask func(LogLine) string
 }
 
 // ErrNoLog means that the container has not run on this machine since its pod was last stopped.
@@ -131,9 +133,13 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 	return at, nil
 }
 
-// matching passes on the lines that Until and Grep select.
+// matching passes on the masked lines that Until and Grep select.
 func matching(ctx context.Context, o LogOptions, each func(LogLine) error) func(LogLine) error {
 	return func(l LogLine) error {
+		if o.Mask != nil {
+			l.Text = o.Mask(l)
+		}
+
 		isLate := !o.Until.IsZero() && !l.At.Before(o.Until)
 		if isLate || (o.Grep != nil && !printable.Matches(o.Grep, l.Text)) {
 			return ctx.Err()

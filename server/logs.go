@@ -7,8 +7,10 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/peer"
 )
 
 // Logs sends a container's output, the merged output of several pods, or a site's access log.
@@ -16,6 +18,10 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 	out.ResponseHeader().Set(apiv1.LogsHeader, "1")
 	out.ResponseHeader().Set(apiv1.LogsUntilHeader, "1")
 	q, err := logs.Parse(req)
+	if err == nil && q.Raw && !s.forMachines {
+		err = s.admitRaw(ctx, q.Key, req.GetAll())
+	}
+
 	switch {
 	case err != nil:
 	case req.GetAll() && s.forMachines:
@@ -33,6 +39,30 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 		return nil
 	}
 	return wire.Error(err)
+}
+
+// admitRaw treats a request for raw output as one to reveal the secrets that it may show. A merged one may show any of its namespace.
+func (s *Server) admitRaw(ctx context.Context, key api.Key, merged bool) error {
+	var keys []*apiv1.Key
+	if key.Kind != "" {
+		keys = append(keys, wire.KeyTo(key))
+	}
+
+	err := s.read(ctx, func(c *peer.Core) *api.Error {
+		for _, other := range c.Keys() {
+			if merged && other.Namespace == key.Namespace && c.Catalog().Table(other.Kind).Sealed {
+				keys = append(keys, wire.KeyTo(other))
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		err = s.checkReach(ctx, keys...)
+	}
+	if err != nil {
+		return err
+	}
+	return s.trail.Before(ctx, audit.Of("reveal", key, "raw output"))
 }
 
 func (s *Server) sendOneLog(ctx context.Context, req *apiv1.LogsRequest, q logs.Query, send func(*apiv1.LogLine) error) error {

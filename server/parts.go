@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/users"
 	"starling.dev/starling/internal/data/loss/inquiry"
@@ -38,7 +39,7 @@ type parts struct {
 func (s *Server) assemble() *Server {
 	cfg := s.cfg
 
-	s.singleLog = clusterlogs.Single{Runtime: cfg.Runtime, Locate: s.locate, Untrusted: s.callers.isUntrusted}
+	s.singleLog = clusterlogs.Single{Runtime: cfg.Runtime, Own: cfg.Logs, Locate: s.locate, Untrusted: s.callers.isUntrusted}
 	s.mergedLogs = clusterlogs.Merged{
 		Read: s.read, Own: cfg.Logs, Client: s.memberClient, OnMember: s.callers.onMember, NoSuch: inspect.NoSuch,
 	}
@@ -88,6 +89,10 @@ func (s *Server) newInspector() inspect.Inspector {
 		Knocker: inspect.Knocker{Ping: s.cfg.Ping, Elsewhere: s.cfg.Elsewhere},
 		Tunnels: tunnels.Checker{Read: s.read, Ask: s.tunnelsOf},
 		Zones:   zones.Advisor{Read: s.read, RoundTrips: s.RoundTrips},
+		Value: func(key api.Key, ref string) (string, bool) {
+			item, held := s.cfg.Vault.Get(key, ref)
+			return item.Value(), held
+		},
 	}
 
 	if members, ok := s.cfg.Members.(dialer); ok {

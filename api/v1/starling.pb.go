@@ -5061,6 +5061,7 @@ type LogsRequest struct {
 	Grep          string            `protobuf:"bytes,9,opt,name=grep,proto3" json:"grep,omitempty"`                                                                               // only the lines that match this regular expression (RE2); tail counts the matches
 	TailEach      bool              `protobuf:"varint,10,opt,name=tail_each,json=tailEach,proto3" json:"tail_each,omitempty"`                                                     // with all: tail counts the lines of each container, not of the whole stream
 	UntilMs       int64             `protobuf:"varint,11,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`                                                        // only the lines before this time, and tail counts these; 0: no end. Not with follow. See LogsUntilHeader
+	Raw           bool              `protobuf:"varint,12,opt,name=raw,proto3" json:"raw,omitempty"`                                                                               // leave the pods' credentials in the lines; takes the right to reveal. A peer of 0.4.0 always leaves them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5170,6 +5171,13 @@ func (x *LogsRequest) GetUntilMs() int64 {
 		return x.UntilMs
 	}
 	return 0
+}
+
+func (x *LogsRequest) GetRaw() bool {
+	if x != nil {
+		return x.Raw
+	}
+	return false
 }
 
 type LogLine struct {
@@ -12057,7 +12065,7 @@ const file_starling_proto_rawDesc = "" +
 	"\baffected\x18\x03 \x01(\rR\baffected\x12\x1a\n" +
 	"\bintended\x18\x04 \x01(\bR\bintended\x12.\n" +
 	"\aeffects\x18\x05 \x03(\v2\x14.starling.v1.ProblemR\aeffects\x12\x1a\n" +
-	"\bsilenced\x18\x06 \x01(\bR\bsilenced\"\x89\x03\n" +
+	"\bsilenced\x18\x06 \x01(\bR\bsilenced\"\x9b\x03\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
@@ -12070,7 +12078,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x04grep\x18\t \x01(\tR\x04grep\x12\x1b\n" +
 	"\ttail_each\x18\n" +
 	" \x01(\bR\btailEach\x12\x19\n" +
-	"\buntil_ms\x18\v \x01(\x03R\auntilMs\x1a9\n" +
+	"\buntil_ms\x18\v \x01(\x03R\auntilMs\x12\x10\n" +
+	"\x03raw\x18\f \x01(\bR\x03raw\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\x01\n" +

@@ -72,6 +72,8 @@ type Query struct {
 	Since    time.Time
 	Until    time.Time      // selects the lines before it, unless it is zero
 	Grep     *regexp.Regexp // nil selects all lines
+	// Raw leaves the pods' credentials in the lines.
+	Raw bool
 }
 
 // Parse checks a request. Its errors have the code Invalid.
@@ -80,7 +82,7 @@ func Parse(req *apiv1.LogsRequest) (Query, error) {
 	q := Query{
 		Key: wire.KeyOf(key), Labels: req.GetLabels(),
 		Container: req.GetContainer(), Follow: req.GetFollow() && !req.GetPrevious(), Previous: req.GetPrevious(), Tail: int(req.GetTail()),
-		TailEach: req.GetTailEach(),
+		TailEach: req.GetTailEach(), Raw: req.GetRaw(),
 	}
 	if req.GetSinceMs() > 0 {
 		q.Since = time.UnixMilli(req.GetSinceMs())

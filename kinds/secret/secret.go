@@ -42,10 +42,9 @@ var table = api.Table{
 	Name: "Secret", Plural: "secrets", Namespaced: true, HoldsValues: true, Sealed: true,
 	Doc: "A Secret holds passwords, keys and certificates. Containers of its namespace mount them as files, or name them in their environment, as in ${secret/db:password}. " +
 		"Its spec and its history show only references to the values. They are erased 24 hours after its deletion. " +
-		"Where a pod's status quotes output, each " +
-		"piece of six bytes of a value is masked, also in base64, hexadecimal, or escaped for a URL, JSON or HTML. Shorter pieces, " +
-		"hashes and other encodings are not. Nothing is quoted if a revision of a value is missing or shorter than 8 bytes, if all " +
-		"exceed 256Ki, or with unpack.",
+		"The pod's machine masks credentials of 8 bytes or more in its output, also in base64, hexadecimal, or escaped for a URL, " +
+		"JSON or HTML, and most of their longer pieces. It misses hashes and other encodings. A status quotes no output if a revision " +
+		"of a value is missing, or is a shorter credential.",
 	Fields: []api.Field{
 		{Path: Values + ".*", Type: api.TypeString,
 			Doc: "One value. The peer replaces it with a reference. An apply removes the values that an earlier one has set and that the " +

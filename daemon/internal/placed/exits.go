@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/diagnose/mask"
+	"starling.dev/starling/internal/logs/mask"
 	"starling.dev/starling/internal/telemetry/usage"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
@@ -21,7 +21,7 @@ type ExitWatcher struct {
 	Runtime *oci.Runtime
 	Leases  *oci.Leases
 	Pods    *Pods
-	Masks   mask.Source
+	Masks   *mask.Source
 	Meter   *usage.Meter
 }
 

@@ -17,7 +17,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/mask"
+	"starling.dev/starling/internal/logs/mask"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
 )

@@ -19,6 +19,10 @@ func (r rule) needs(request proto.Message) (list []Need) {
 		return []Need{{Right: r.right}}
 	}
 
+	if logs, ok := request.(*apiv1.LogsRequest); ok && logs.GetRaw() {
+		r.right = Reveal
+	}
+
 	keys := keysIn(request.ProtoReflect(), true)
 	if selector, ok := request.(interface{ GetNamespace() string }); ok {
 		keys = append(keys, api.Key{Namespace: selector.GetNamespace()})

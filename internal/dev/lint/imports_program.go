@@ -8,7 +8,7 @@ func daemonRules() []Rule {
 			"acme", "api", "api/v1", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
 			"identity", "internal/auth/keyproof", "internal/auth/podsocket", "internal/compat/format1", "internal/data/shares",
 			"internal/machine/stall",
-			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/facts", "internal/diagnose/mask",
+			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/facts", "internal/logs/mask",
 			"internal/diagnose/finding",
 			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/memory",
 			"internal/machine/standby", "internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure",
@@ -49,7 +49,7 @@ func daemonPartRules() []Rule {
 			"upgrade", "volumes", "internal/diagnose/inspect", "kinds/volume", "peer/engine", "internal/spec/grace",
 		}},
 		{Of: "daemon/internal/placed", Own: []string{
-			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/mask", "internal/logs",
+			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/logs/mask", "internal/logs",
 			"internal/spec/fork", "internal/telemetry/usage", "kinds/pod", "kinds/volume", "lifecycle", "netstack/linux", "oci",
 			"oci/datadir", "oci/imagestore", "peer", "peer/engine", "volumes", "internal/data/known",
 		}},
@@ -59,7 +59,7 @@ func daemonPartRules() []Rule {
 		}},
 		{Of: "daemon/internal/pressure", Libraries: system, Own: []string{"api", "host", "oci", "oci/imagestore", "peer", "peer/engine"}},
 		{Of: "daemon/internal/probes", Libraries: probes, Own: []string{
-			"api", "host", "internal/diagnose/finding", "internal/diagnose/mask", "kinds/pod", "lifecycle", "oci", "peer",
+			"api", "host", "internal/diagnose/finding", "internal/logs/mask", "kinds/pod", "lifecycle", "oci", "peer",
 			"peer/engine",
 		}},
 		{Of: "daemon/internal/secrets", Own: []string{

@@ -17,7 +17,7 @@ func diagnoseRules() []Rule {
 			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares",
 			"internal/spec/routing", "internal/telemetry/traffic", "kinds/allow", "kinds/secret", "kinds/site", "netstack/relay",
 			"internal/diagnose/facts/files", "internal/diagnose/facts/quote", "internal/diagnose/rules/...",
-			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
+			"internal/diagnose/finding", "internal/logs/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/stall", "internal/machine/standby", "internal/telemetry/usage",
 			"kinds/machine", "kinds/pod", "kinds/exemption",
 			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",
@@ -25,11 +25,14 @@ func diagnoseRules() []Rule {
 		}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy", "internal/base/secretname"}},
 		{Of: "internal/diagnose/inspect", Own: []string{
-			"api", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/finding",
+			"api", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/exposed",
+			"internal/diagnose/finding",
 			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/machine/sources",
 			"internal/spec/fork", "peer",
 		}},
-		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
+		{Of: "internal/diagnose/exposed", Own: []string{
+			"api", "crdt", "internal/diagnose/finding", "internal/machine/sources", "kinds/config", "kinds/secret", "peer",
+		}},
 		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/spec/wire", "kinds",
 		}},
@@ -80,8 +83,9 @@ func logRules() []Rule {
 			"api", "api/v1/...", "crdt", "internal/logs", "internal/logs/podlogs", "internal/machine/sources", "internal/spec/wire",
 			"kinds/features", "kinds/selector", "lifecycle", "oci", "peer",
 		}},
-		{Of: "internal/logs/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "oci"}},
-		{Of: "internal/logs/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/logs/podlogs"}},
+		{Of: "internal/logs/mask", Own: []string{"api", "crdt", "kinds/config", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
+		{Of: "internal/logs/podlogs", Libraries: system, Own: []string{"api", "api/v1", "host", "internal/logs/mask", "internal/logs", "oci"}},
+		{Of: "internal/logs/podlogs/logtest", Own: []string{"api", "host", "internal/logs", "internal/logs/podlogs"}},
 		{
 			Of: "internal/logs/shipping",
 			Libraries: []string{

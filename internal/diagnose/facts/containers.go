@@ -11,8 +11,8 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/facts/quote"
-	"starling.dev/starling/internal/diagnose/mask"
 	"starling.dev/starling/internal/diagnose/rules/container"
+	"starling.dev/starling/internal/logs/mask"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
@@ -27,7 +27,7 @@ type Containers struct {
 	Runtime   *oci.Runtime
 	Namespace string // of containerd
 	Data      *datadir.Watched
-	Masks     mask.Source
+	Masks     *mask.Source
 	Directory *service.Directory
 	Cluster   netip.Prefix
 	Log       *slog.Logger

@@ -5,6 +5,7 @@ import "starling.dev/starling/api"
 // The codes of findings that belong to no single kind. A kind declares its own in its folder.
 const (
 	ChecksUnavailable = "ChecksUnavailable"
+	CredentialExposed = "CredentialExposed"
 	HeldUp            = "HeldUp"
 	LogLinesLost      = "LogLinesLost"
 	LogShippingFailed = "LogShippingFailed"
@@ -33,6 +34,8 @@ func General() []Doc {
 	return append([]Doc{
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
+		{CredentialExposed, "An object's history has a credential in clear text that a spec, config or secret of its namespace still " +
+			"has. Only `peer doctor` looks for that."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
 		{LogLinesLost, "In the last hour, a receiver of config/log-shipping rejected lines, or a log was deleted before it was " +
 			"sent. Over syslog, lines count as delivered once their connection has lasted 4 seconds. Over UDP, a machine sends at " +

@@ -7,12 +7,14 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/exposed"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
 )
 
-// Doctor returns the problems of this machine, self, that keep the cluster from working. With alone, it does not synchronize the board.
+// Doctor returns the problems of this machine, self, that keep the cluster from working. With alone, it neither synchronizes the
+// board nor searches the history for credentials.
 func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found []finding.Finding, err error) {
 	err = n.Board.Refresh(ctx, observe.Scope{Machines: []string{self}})
 	if err == nil && !alone {
@@ -27,10 +29,18 @@ func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found [
 		return nil, err
 	}
 
+	var leaks []finding.Finding
+	if !alone {
+		leaks, err = exposed.Finder{Read: n.Read, Value: n.Value}.Findings(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+
 	own := n.Board.Own(self)
 	err = n.Read(ctx, func(c *peer.Core) *api.Error {
 		found = slices.DeleteFunc(own, func(f finding.Finding) bool { return !concernsDoctor(c.Catalog(), f) })
-		found = append(found, observe.ForDoctor(zones)...)
+		found = append(found, observe.ForDoctor(slices.Concat(zones, leaks))...)
 		if n.Present != nil && !n.Present() {
 			return nil // this machine has cut itself off, so it can't judge the quorum
 		}

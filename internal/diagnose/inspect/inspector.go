@@ -26,6 +26,8 @@ type Inspector struct {
 	Untrusted func(machine string) bool
 	// Present reports whether this machine takes part in the membership. It may be nil.
 	Present func() bool
+	// Value returns the value of a secret's reference, if this machine has it.
+	Value func(key api.Key, ref string) (string, bool)
 
 	Knocker Knocker
 	Tunnels tunnels.Checker

@@ -34,7 +34,7 @@ func Pass(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1.Log
 func requestOf(q logs.Query) *apiv1.LogsRequest {
 	req := &apiv1.LogsRequest{
 		All: true, Key: wire.KeyTo(q.Key), Labels: q.Labels, Container: q.Container, Follow: q.Follow, Previous: q.Previous, Tail: int32(q.Tail),
-		SinceMs: max(0, q.Since.UnixMilli()), TailEach: q.TailEach,
+		SinceMs: max(0, q.Since.UnixMilli()), TailEach: q.TailEach, Raw: q.Raw,
 	}
 	if !q.Until.IsZero() {
 		req.UntilMs = q.Until.UnixMilli()

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/logs/podlogs"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/oci"
@@ -25,6 +26,8 @@ type Runtime interface {
 // Single reads the output of one container, on any machine.
 type Single struct {
 	Runtime Runtime
+	// Own knows the credentials of this machine's pods. It may be nil if the machine has no logs.
+	Own *podlogs.Store
 	// Locate finds a container of a pod.
 	Locate func(ctx context.Context, pod api.Key, container string) (sources.Place, error)
 	// Untrusted reports whether a machine has the rank member.
@@ -41,13 +44,24 @@ func (s Single) Send(ctx context.Context, p sources.Place, req *apiv1.LogsReques
 	}
 
 	o := oci.LogOptions{Follow: req.GetFollow(), Previous: q.Previous, Tail: q.Tail, Since: q.Since, Until: q.Until, Grep: q.Grep}
-	err := s.Runtime.Logs(ctx, p.PodID, p.Container, o, func(l oci.LogLine) error {
+	err := s.read(ctx, p.PodID, p.Container, o, q.Raw, func(l oci.LogLine) error {
 		return send(&apiv1.LogLine{TimeNs: l.At.UnixNano(), Stream: l.Stream, Line: []byte(l.Text)})
 	})
 	if errors.Is(err, oci.ErrNoLog) {
 		return api.Errorf(api.NotFound, "%s: the pod is stopped, or container %s has not run yet: %w", q.Key, p.Container, err)
 	}
 	return err
+}
+
+// read reads the log of a container on this machine. Unless raw is set, it masks the pod's credentials.
+func (s Single) read(ctx context.Context, podID, container string, o oci.LogOptions, raw bool, each func(oci.LogLine) error) (err error) {
+	if !raw && s.Own != nil {
+		o.Mask, err = s.Own.Mask(ctx, podID)
+	}
+	if err != nil {
+		return err
+	}
+	return s.Runtime.Logs(ctx, podID, container, o, each)
 }
 
 // followOtherLog follows a container on another machine, also through restarts of that machine's peer.
@@ -89,7 +103,7 @@ func (s Single) LastLines(ctx context.Context, podID string, containers []string
 			shown = name + ": "
 		}
 		o := oci.LogOptions{Tail: min(n, maxLines)}
-		err := s.Runtime.Logs(ctx, podID, name, o, func(l oci.LogLine) error {
+		err := s.read(ctx, podID, name, o, false, func(l oci.LogLine) error {
 			lines = append(lines, shown+l.Text)
 			return nil
 		})

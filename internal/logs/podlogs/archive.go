@@ -109,12 +109,19 @@ func (s *Store) unknownStay(dir os.DirEntry) stay {
 	return e
 }
 
-// Begin prepares the directory of a pod's logs, before a container starts. It marks that of a fork's pod, since the cluster may
-// no longer describe the pod when [Store.Keep] asks.
+// Begin prepares the directory of a pod's logs, before a container starts. It records the pod's credentials, and marks the directory
+// of a fork's pod, since the cluster may no longer describe the pod when [Store.Keep] asks.
 func (s *Store) Begin(ctx context.Context, podID, dir string) error {
 	known, err := s.cfg.Describe(ctx, []string{podID})
-	if err != nil || !known[podID].Fenced || isFenced(dir) {
+	if err != nil {
 		return err
+	}
+	if err := s.record(ctx, known[podID], podID, dir); err != nil { // a full disk must not keep a container from restarting
+		s.cfg.Log.Warn("can't record the credentials that a pod's output must not show", "pod", known[podID].Name, "error", err)
+	}
+
+	if !known[podID].Fenced || isFenced(dir) {
+		return nil
 	}
 	return fsync.Replace(filepath.Join(dir, fencedFile), nil)
 }
@@ -142,7 +149,8 @@ func (s *Store) Keep(ctx context.Context, pod host.PodSandbox, dir string) {
 	}
 
 	e.Bytes = cut(dir, s.cfg.Limit/share)
-	if e.Pod.Name == "" || e.Bytes > s.cfg.Limit {
+	unrecorded := s.record(ctx, e.Pod, pod.ID, dir) != nil && !hasCredentials(dir)
+	if e.Pod.Name == "" || e.Bytes > s.cfg.Limit || unrecorded {
 		s.Opened() // the readers must list again
 		return
 	}
@@ -201,6 +209,7 @@ func cut(dir string, limit int64) (size int64) {
 
 // Expire removes the oldest logs of the archive while they are too old, the archive is too large, or the disk is short.
 func (s *Store) Expire() {
+	s.masks.expire()
 	s.loadArchive()
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -3,6 +3,7 @@ package podlogs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -10,11 +11,13 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/oci"
 )
@@ -25,6 +28,10 @@ type Config struct {
 	StateDir string
 	// Describe returns those of some pods that the cluster knows, by ID.
 	Describe func(ctx context.Context, ids []string) (map[string]logs.Pod, error)
+	// Credentials returns those that a pod may have got, as far as the machine still has them.
+	Credentials func(ctx context.Context, pod api.Key, id string) ([]string, error)
+	// Key is the machine's private key. It encrypts the credentials that are kept with the logs.
+	Key []byte
 	// Short reports whether the disk lacks room.
 	Short func() bool
 	// Limit is the most bytes that the archive holds.
@@ -39,6 +46,7 @@ type Store struct {
 	loaded   atomic.Bool               // the whole archive has been read
 	retryAt  atomic.Pointer[time.Time] // before which it is not read again; nil if it may be now
 	notifier notifier
+	masks    masks
 
 	mu      sync.RWMutex  // guards the fields below; a reader holds it so that no directory moves meanwhile
 	ended   []stay        // the archive, oldest first
@@ -55,12 +63,15 @@ type Log struct {
 	// Ended says that the log is in the archive, and grows no more.
 	Ended bool
 
+	raw  bool // its lines keep their credentials
 	stay string
 	live string // the stay's directory before it ends
 }
 
 // ID identifies the log on its machine, also across restarts of the peer.
 func (l Log) ID() string { return l.stay + "/" + l.Container }
+
+func (l Log) podID() string { return l.stay[:strings.LastIndex(l.stay, "-")] }
 
 // Opened tells the readers that a container has a new log.
 func (s *Store) Opened() {
@@ -160,12 +171,21 @@ func stayOf(podID, dir string) (string, bool) {
 	return fmt.Sprintf("%s-%d", podID, info.Ino), err == nil
 }
 
-// Read returns the next portion of a log's lines, as [oci.LogReader.Read] finds them.
+// Read returns the next portion of a log's lines, as [oci.LogReader.Read] finds them, without the pod's credentials.
 func (s *Store) Read(l Log, r *oci.LogReader, portion int, final bool) (lines []oci.LogLine, state oci.LogState, err error) {
+	if _, err := s.maskOf(l); err != nil && !errors.Is(err, errUnreadable) { // before the reader moves, so that a retry loses nothing
+		return nil, oci.LogMore, err
+	}
+
 	err = s.in(l, func(dir string) (err error) {
 		state, err = r.Read(dir, portion, final, func(line oci.LogLine) { lines = append(lines, line) })
 		return err
 	})
+
+	hide := s.hider(l) // after the reading, since the pod may have got a new value meanwhile
+	for i, line := range lines {
+		lines[i].Text = hide(line)
+	}
 	return lines, state, err
 }
 
@@ -176,8 +196,7 @@ func (s *Store) in(l Log, do func(dir string) error) error {
 	defer s.mu.RUnlock()
 
 	if !l.Ended {
-		podID := filepath.Base(filepath.Dir(l.live))
-		if name, ok := stayOf(podID, l.live); ok && name == l.stay {
+		if name, ok := stayOf(l.podID(), l.live); ok && name == l.stay {
 			return do(filepath.Join(l.live, l.Container))
 		}
 	}

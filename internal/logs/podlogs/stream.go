@@ -181,6 +181,7 @@ func (s *stream) list(ctx context.Context) (added []*source, err error) {
 			added = append(added, src)
 		}
 		src.unread = src.unread || l.Ended != src.log.Ended
+		l.raw = s.query.Raw
 		src.log, s.sources[l.ID()] = l, src
 	}
 	return added, nil

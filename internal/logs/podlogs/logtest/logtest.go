@@ -7,11 +7,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/logs/podlogs"
@@ -24,6 +26,8 @@ type Machine struct {
 	// Short says that the disk lacks room, and Ahead by how many nanoseconds the archive's clock is ahead.
 	Short atomic.Bool
 	Ahead atomic.Int64
+	// Credentials are those of each pod, as far as the cluster knows them now.
+	Credentials []string
 
 	t testing.TB
 }
@@ -34,6 +38,8 @@ func New(t testing.TB, limit int64) *Machine {
 	m.Config = podlogs.Config{
 		StateDir: t.TempDir(), Limit: limit, Short: m.Short.Load, Log: slog.New(slog.DiscardHandler), Describe: describe,
 		Now: func() time.Time { return time.Now().Add(time.Duration(m.Ahead.Load())) },
+
+		Credentials: func(context.Context, api.Key, string) ([]string, error) { return slices.Clone(m.Credentials), nil },
 	}
 	m.Restart()
 	return m

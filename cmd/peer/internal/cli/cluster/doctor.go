@@ -21,6 +21,9 @@ import (
 const doctorHelp = `Check this machine for problems that affect the cluster, such as firewall rules and kernel settings. The exit code
 is 1 if there are any. With --fix, show the commands that open the firewall, and run them if you agree.
 
+It also names the objects whose history has a credential in clear text, until that is changed. They don't count for
+the exit code.
+
 Beside the cluster's ports, a firewall must accept ICMPv6, and DNS on the links slp*. It must forward the traffic of
 slp*, slnat64 and published ports. Carried tunnels need established connections on the loopback link, which is not
 checked.

@@ -26,6 +26,8 @@ includes pods which moved, were stopped or were deleted within a day, and with -
 covers one namespace. With --all, --tail counts the lines of each pod; for a namespace or a label, of the whole
 stream.
 
+The pod's machine replaces its credentials with ***, also for --grep. --raw leaves them, and takes the right to reveal.
+
 For a site, print the last requests of all machines. Each line has the machine, the visitor, the request without its
 query, the status, the size and the duration.
 
@@ -40,7 +42,7 @@ An unreachable machine is named on standard error. The exit code is 1 if a pod t
 its lines follow when its machine is back. POD@MACHINE marks a line that a member reports for a pod that is not on it
 now.
 
-A terminal gets the colours of the output, and its other control characters as text. A pipe gets the bytes unchanged.
+A terminal gets the colours of the output, and its other control characters as text. A pipe gets them unchanged.
 Lines of up to 16 MiB stay whole, or 1 MiB in a stream. A machine keeps at most 512 MiB from 2,000 ended pods.`
 
 // LogsCommand returns `peer logs`.
@@ -87,6 +89,7 @@ func LogsCommand(c *command.Parts) *cobra.Command {
 	f.StringVar(&until, "until", "", "only up to `TIME` ago, as in 10m, or up to a time as in 2006-01-02T15:04:05Z")
 	f.StringVarP(&r.output, "output", "o", "", "json: one object per line")
 	f.StringVar(&r.req.Grep, "grep", "", "only the lines that match this regular expression; a `PATTERN` that begins with (?i) ignores case")
+	f.BoolVar(&r.req.Raw, "raw", false, "don't mask the pod's credentials; takes the right to reveal secrets")
 	f.BoolVarP(&r.stamps, "timestamps", "t", false, "print the time before each line")
 	f.BoolVar(&r.req.All, "all", false, "print the output of all pods, also of ended ones, each line after its pod's name")
 	f.StringSliceVarP(&labels, "label", "l", nil, "print the output of a namespace's pods with this label, `KEY=VALUE`; may be repeated")

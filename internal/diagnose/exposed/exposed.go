@@ -1,0 +1,70 @@
+package exposed
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/diagnose/finding"
+)
+
+// minContained is the length from which a credential is recognized inside a longer text.
+const minContained = 8
+
+// text is a named value of an object: a variable, a command, a file, or a value of a secret.
+type text struct {
+	object      api.Key
+	name, value string
+}
+
+// credentials returns those of a text. A reference to a secret or a config is none.
+func (t text) credentials() []string {
+	return slices.DeleteFunc(secretname.Credentials(t.name, t.value), func(found string) bool { return strings.Contains(found, "${") })
+}
+
+// contains reports whether a text has a credential that is so distinct that this is no coincidence.
+func (t text) contains(credential string) bool {
+	isWord := !strings.ContainsFunc(credential, func(r rune) bool { return r < 'a' || r > 'z' }) && len(credential) < 2*minContained
+	return len(credential) >= minContained && !isWord && strings.Contains(t.value, credential)
+}
+
+// namespace holds the texts of one namespace.
+type namespace struct {
+	// history has all that its specs and configs have ever had. current has those of today, and the values of its secrets.
+	history, current []text
+}
+
+// findings returns one finding for each object whose history shows a credential that is still in use.
+func (n namespace) findings() (list []finding.Finding) {
+	inUse := map[string]bool{}
+	for _, t := range n.current {
+		for _, credential := range t.credentials() {
+			inUse[credential] = true
+		}
+	}
+	isUsed := func(credential string) bool {
+		return inUse[credential] ||
+			slices.ContainsFunc(n.current, func(t text) bool { return t.contains(credential) || strings.TrimSpace(t.value) == credential })
+	}
+
+	names, used := map[api.Key][]string{}, slices.Collect(maps.Keys(inUse))
+	for _, t := range n.history {
+		if slices.ContainsFunc(t.credentials(), isUsed) || slices.ContainsFunc(used, t.contains) {
+			names[t.object] = append(names[t.object], t.name)
+		}
+	}
+
+	for _, key := range slices.SortedFunc(maps.Keys(names), api.Key.Compare) {
+		slices.Sort(names[key])
+		list = append(list, finding.Finding{
+			Object: key, Code: finding.CredentialExposed, Severity: finding.Warning, Details: finding.Details{Advice: true},
+			Sentence: fmt.Sprintf("its history shows every viewer the credentials in %s, which are still in use",
+				strings.Join(slices.Compact(names[key]), ", ")),
+			Remedy: finding.Remedy{Text: "Change them where they are valid, and deploy the new ones from .env or a secret."},
+		})
+	}
+	return list
+}

@@ -1,0 +1,127 @@
+package exposed
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/peer"
+)
+
+// maxSearched is the size of the largest file that is searched.
+const maxSearched = 64 << 10
+
+// Finder searches the history.
+type Finder struct {
+	Read sources.Read
+	// Value returns the value of a secret's reference, if this machine has it.
+	Value func(key api.Key, ref string) (string, bool)
+}
+
+// Findings returns a finding for each object whose history shows a credential that is still in use.
+func (f Finder) Findings(ctx context.Context) (list []finding.Finding, err error) {
+	var keys []api.Key
+	var incarnations [][]*crdt.Object // by the index of the key
+	err = f.Read.InSlices(ctx, sources.LongRead{
+		Begin: func(c *peer.Core) int {
+			keys, incarnations = c.Keys(), nil
+			return len(keys)
+		},
+		Step: func(c *peer.Core, i int) { incarnations = append(incarnations, c.Incarnations(keys[i])) },
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	all := map[string]namespace{}
+	for i, key := range keys {
+		n := all[key.Namespace]
+		for _, o := range incarnations[i] {
+			f.add(&n, key, o)
+		}
+		all[key.Namespace] = n
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list = append(list, all[name].findings()...)
+	}
+	return list, nil
+}
+
+// add adds the texts of one incarnation. It skips a pod that repeats its parent's spec.
+func (f Finder) add(n *namespace, key api.Key, o *crdt.Object) {
+	now := api.Fields(o.Values())
+	if now.Has("spec.parent.object") {
+		return
+	}
+	if o.Deleted() {
+		now = nil
+	}
+
+	if secret.Is(key) {
+		for name, ref := range now.Map(secret.Values) {
+			value, _ := f.Value(key, ref)
+			n.current = append(n.current, filesIn(text{key, name, value})...)
+		}
+		return
+	}
+
+	n.current = append(n.current, textsOf(key, now)...)
+	for _, rev := range o.Revs() {
+		written := api.Fields{}
+		for _, op := range rev.Ops {
+			if op.Value != "" {
+				written[op.Path] = op.Value
+			}
+		}
+		n.history = append(n.history, textsOf(key, written)...)
+	}
+}
+
+// textsOf returns the variables, commands, headers and files in some fields of an object.
+func textsOf(key api.Key, f api.Fields) (list []text) {
+	for name, value := range config.Entries(f) {
+		list = append(list, filesIn(text{key, name, value})...)
+	}
+
+	for _, container := range f.Keys("spec.containers") {
+		at := api.Child("spec.containers", container)
+		for name, value := range f.Map(at + ".env") {
+			list = append(list, text{key, name, value})
+		}
+		for path, raw := range f {
+			if api.Below(path, at) && strings.HasPrefix(raw, `["`) { // commands, also those of probes and hooks
+				list = append(list, text{key, path, strings.Join(f.Strings(path), " ")})
+			}
+		}
+	}
+
+	for path := range f {
+		if _, name, isHeader := strings.Cut(path, ".headers.request."); isHeader {
+			list = append(list, text{key, name, f.String(path)})
+		}
+	}
+	return list
+}
+
+// filesIn returns the files of a text that is an archive, or else the text. It leaves out large ones.
+func filesIn(t text) (list []text) {
+	files, _, err := config.Unpack(map[string]string{t.name: t.value})
+	if err != nil {
+		files = map[string]string{t.name: t.value}
+	}
+
+	for name, content := range files {
+		if len(content) <= maxSearched {
+			list = append(list, text{t.object, name, content})
+		}
+	}
+	return list
+}
