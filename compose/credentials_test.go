@@ -7,8 +7,8 @@ import (
 
 func TestACredentialIsKnownByItsNameOrItsForm(t *testing.T) {
 	for assignment, stays := range map[string]bool{
-		"HASH_SALT=realsalt1234": true, "PEPPER=abc": true, "SMTP_AUTH=u:p": true,
-		"GITHUB_TOKEN_RO=abcdefghijklmn": true, "API_KEY2=abc": true, "APP_KEYS=a,b": true,
+		"HASH_SALT=realsalt1234": true, "PEPPER=abc": true, "STRIPE_SK=abc": true, "SMTP_AUTH=u:p": true,
+		"GITHUB_TOKEN_RO=abcdefghijklmn": true, "AWS_ACCESS_KEY_ID=AKIAABCDEFGHIJKLMNOP": true, "API_KEY2=abc": true, "APP_KEYS=a,b": true,
 		"REPORTS=https://abcdef@o1.example/1": true, "CACHE=redis://:abc@cache": true, "DB=Server=db;Password=abc": true,
 		"FEED=https://example.com/?api_key=abc": true, "STRIPE=sk_live_51Habcdefghijklmnop": true,
 		"SLACK=https://hooks.example/T0/B0/a1B2c3D4e5F6g7H8i9J0k1L2": true, "COOKIE=" + strings.Repeat("0f", 32): true,

@@ -28,7 +28,7 @@ var (
 
 	certainName = lazy.Regexp(`(pass(word|wd|phrase)?|.pwd|_pw|secret|token|(api|secret|private|access|master|encryption)_?key|key_base)$`)
 	likelyName  = lazy.Regexp(`(^|_)(keys?|privkey|auth|authorization|credentials?|creds|secrets|passwords|salt|pepper|cookie|pin|pw|` +
-		`psk|pat|htpasswd|id_(rsa|ecdsa|ed))$`)
+		`psk|sk|pat|access_key_id|htpasswd|id_(rsa|ecdsa|ed))$`)
 	possibleName = lazy.Regexp(`(^|_)(pass|secret|token|api_?key)_|passw(or)?d|passphrase`)
 	webhookName  = lazy.Regexp(`hooks?(_|$)`)
 	settingName  = lazy.Regexp(`(by|com|multi|ask|proxy_)pass$|^(old)?pwd$|(^|_)(public|publishable|pub)_(\w+_)?key$|` +
