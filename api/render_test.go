@@ -39,7 +39,7 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.Str("mail.example.com")
 	case "spec.local.names", "spec.local.podPrefixes", "spec.local.domains":
 		return api.List("mx.example.com", "shop_web_")
-	case "spec.local.links":
+	case "spec.local.links", "spec.admit":
 		return api.List("shop")
 	case "spec.machineNames": // it needs the network of the machine
 		return api.Bool(false)

@@ -60,6 +60,9 @@ func fitRouteOptions(f api.Fields, at string) {
 	f[at+".auth.forward"], f[at+".https.enabled"], f[at+".https.name"] = api.Str("login:http/verify"), "true", api.Str("pod.example")
 	f[at+".rateLimit.requests"], f[at+".cors.origins"] = "10", api.List("https://example.com")
 	delete(f, at+".auth.none")
+	if !f.Has(at + ".auth.basic") {
+		delete(f, at+".auth.passPassword")
+	}
 
 	for path := range f {
 		if api.Below(path, at+".headers") {

@@ -94,7 +94,8 @@ func (e engine) spec(volume string) string {
 func (e engine) specWith(volume, image, mounts string) string {
 	mounts = "data: {path: /data}, " + mounts
 	return fmt.Sprintf(`{kind: Deployment, name: %s, spec: {stop: {signal: SIGINT}, volumes: {data: {%s}}, containers: {app: {image: %q, user: "65534",
-  command: [/bin/sh, -c, %q], ports: {db: %s}, probes: {readiness: {tcp: %[5]s}}, mounts: {%s}}}}}`+"\n", e.name, volume, image, e.script, e.port, mounts)
+  command: [/bin/sh, -c, %q], ports: {db: %s}, probes: {readiness: {tcp: %[5]s}}, mounts: {%s}}}}}`+"\n",
+		e.name, volume, image, e.script, e.port, mounts)
 }
 
 // writer inserts the rows 1, 2, 3 and so on into a database, from one machine. It repeats each until it is acknowledged.

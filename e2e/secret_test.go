@@ -181,7 +181,8 @@ func TestOutputOfPodWithShortPasswordStaysOutOfItsStatus(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/app", "secret/db")
 	failing := strings.NewReplacer("  require: {node.hostname: m3}\n", "", `user: "1000"`, "args: [--nonsense]")
-	c.apply(t, 1, "alice", failing.Replace(strings.Replace(withSecret, "generate: {password: 32}, values: {", "values: {password: short, ", 1)))
+	withShort := strings.Replace(withSecret, "generate: {password: 32}, values: {", "values: {password: short, ", 1)
+	c.apply(t, 1, "alice", failing.Replace(withShort))
 	var why string
 	until(t, "the container has failed", func() bool {
 		why = c.must(t, 1, "why", "app")

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/secret"
@@ -91,7 +91,7 @@ func (d *draft) addSecrets(confiner *confine.Fork, source project) {
 			}
 		}
 		if len(lacks) > 0 {
-			note := fmt.Sprintf("%s: the fork leaves out %s, which nothing in it uses", d.own(key), finding.List(lacks))
+			note := fmt.Sprintf("%s: the fork leaves out %s, which nothing in it uses", d.own(key), strings.Join(lacks, ", "))
 			confiner.Notes = append(confiner.Notes, note)
 		}
 		if len(lacks) == 0 || len(spec.Keys(secret.Values)) > 0 {
