@@ -92,7 +92,7 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 	}
 
 	says(t, c.must(t, 2, "why", "deployment/store/app"), "peer delete exemption/store/open-project")
-	says(t, c.must(t, 2, "why", "deployment/mail/app"), "exemption/mail/past-firewall", "exemption/mail/both-protocols")
+	says(t, c.must(t, 2, "why", "deployment/mail/app", "--details"), "exemption/mail/both-protocols", "exemption/mail/past-firewall")
 	c.must(t, 2, "delete", "exemption/store/open-project")
 	c.must(t, 2, "delete", "exemption/mail/past-firewall")
 	projects.deploy(t, c)

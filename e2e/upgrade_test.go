@@ -193,7 +193,7 @@ func (c *cluster) addFirstUser(t *testing.T) *laptop {
 	c.peer = built.peer
 	alice := c.laptop(t, "ed25519")
 	key := alice.publicKey()
-	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 3, "", "user", "add", "alice", "--key", key).code == 0 })
+	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 2, "", "user", "add", "alice", "--key", key).code == 0 })
 	for n := 1; n <= c.lab.Nodes(); n++ {
 		until(t, "the machine knows the user", func() bool { return strings.Contains(c.ask(t, n, "", "user", "ls").out, "alice") })
 	}
