@@ -51,6 +51,14 @@ services:
         echo "$$DATABASE_URL"; exec sleep 1d
     healthcheck: {test: [CMD-SHELL, 'echo ${PROBE_PASSWORD}'], interval: 1s}
     post_start: [{command: [/bin/sh, -c, 'echo ${HOOK_SECRET}']}]
+  bare: # without variables and mounts
+    image: postgres:17
+    restart: always
+    stop_grace_period: 1s
+    deploy: {placement: {constraints: [node.hostname == m1]}}
+    entrypoint: [/bin/sh, -c, 'echo "argument $$0"; exec sleep 1d', '${COMMAND_PASSWORD}']
+    healthcheck: {test: [CMD, /bin/sh, -c, 'echo "probe $$0" >/proc/1/fd/1', '${PROBE_PASSWORD}'], interval: 1s}
+    post_start: [{command: [/bin/sh, -c, 'echo "hook $$0" >/proc/1/fd/1', '${HOOK_SECRET}']}]
   crash:
     <<: *base
     restart: always
@@ -157,6 +165,8 @@ func TestNoCanaryGetsOut(t *testing.T) {
 			says(t, raw, k.all()[name])
 		}
 	}
+	says(t, c.must(t, 1, "logs", "deployment/shop/bare", "--raw"),
+		"argument "+k.credentials["COMMAND_PASSWORD"], "probe "+k.credentials["PROBE_PASSWORD"], "hook "+k.credentials["HOOK_SECRET"])
 	c.viewerSeesNoCredential(t, k)
 
 	values := slices.Collect(maps.Values(k.all()))

@@ -26,6 +26,13 @@ type dataReads struct {
 	referringWords
 }
 
+// containers returns the containers that may use a value. Spec lacks those that have only words.
+func (r dataReads) containers() []string {
+	names := slices.AppendSeq(r.Spec.Containers().Keys(), maps.Keys(r.Words))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // dataOutputs are the outputs of the step data.
 type dataOutputs struct {
 	// Versions has the containers that use a config or secret.
@@ -77,8 +84,8 @@ func data() lifecycle.Loop {
 func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[dataReads](in.Fields)
 	pins := r.Pins.Strings()
-	for container, c := range r.Spec.Containers().All() {
-		for _, u := range usesWith(c, r.Words[container]) {
+	for _, container := range r.containers() {
+		for _, u := range usesWith(r.Spec.Containers().Get(container), r.Words[container]) {
 			problem := fmt.Sprintf("has no value %q", u.name)
 			if !slices.Contains(pins, u.source) {
 				problem = "does not exist"
@@ -95,7 +102,8 @@ func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 // would restart the containers.
 func provided(r dataReads) (out dataOutputs) {
 	pins := r.Pins.Strings()
-	for container, c := range r.Spec.Containers().All() {
+	for _, container := range r.containers() {
+		c := r.Spec.Containers().Get(container)
 		uses := usesWith(c, r.Words[container])
 		if len(uses) == 0 {
 			continue
