@@ -64,16 +64,23 @@ func hasPlainBlock(labels proxy.Settings, block, host string) bool {
 	})
 }
 
-// refuseRoutesInClear fails if a converted site would serve a route for HTTPS without a certificate. A deployed site that has none
-// may be exempt.
-func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster) error {
+// routesInClear returns the routes for HTTPS whose converted sites have no certificate.
+func (p *Project) routesInClear() (list []httpsRoute) {
 	for _, route := range p.httpsRoutes {
 		key := siteKey(p.Namespace, route.host)
 		isReplaced := slices.ContainsFunc(p.beside, func(spec api.Spec) bool { return spec.Key == key })
-		if f := p.Objects[key]; isReplaced || hasHTTPS(key, f) || !slices.Contains(servicesOf(f), nameOf(route.service)) {
-			continue
+		if f := p.Objects[key]; !isReplaced && !hasHTTPS(key, f) && slices.Contains(servicesOf(f), nameOf(route.service)) {
+			list = append(list, route)
 		}
+	}
+	return list
+}
 
+// refuseRoutesInClear fails if a converted site would serve a route for HTTPS without a certificate. A deployed site that has none
+// may be exempt.
+func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster) error {
+	for _, route := range p.routesInClear() {
+		key := siteKey(p.Namespace, route.host)
 		deployed, err := get(ctx, c, key)
 		if err != nil {
 			return err

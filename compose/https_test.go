@@ -1,10 +1,12 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/exemption"
 )
 
@@ -90,5 +92,29 @@ func TestOnlyAnExemptSiteThatIsInClearStaysSo(t *testing.T) {
 		if _, err := c.deployed.track(t, secureRoute, "", Options{}); (err == nil) != c.accepted {
 			t.Errorf("%s: got %v, want it accepted: %t", name, err, c.accepted)
 		}
+	}
+}
+
+func TestADeployEndsTheExemptionsThatItsLabelsDontNeed(t *testing.T) {
+	deployed, _ := cluster{}.track(t, ruleLabel, "", Options{})
+	c := cluster(deployed.Objects)
+	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+
+	for labels, ends := range map[string]bool{ruleLabel: true, secureRoute: false, "a: b": false} {
+		_, gone := c.plan(t, "web: {image: a, expose: [80], labels: {"+labels+"}}", Options{})
+		if slices.Contains(gone, exemption.Key("p", exemption.PlainSites)) != ends {
+			t.Errorf("%s: got the deletions %v, want the exemption among them: %t", labels, gone, ends)
+		}
+	}
+}
+
+func TestAForkTakesTheFilesOfAnExemptSource(t *testing.T) {
+	deployed, _ := cluster{}.track(t, ruleLabel, "", Options{})
+	c := cluster(deployed.Objects)
+	c[fork.Key("p")] = api.Fields{fork.FieldSource: api.Str("shop")}
+	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("shop", "a.test")})
+
+	if _, err := c.track(t, secureRoute, "", Options{}); err != nil {
+		t.Error(err)
 	}
 }

@@ -62,6 +62,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
+	gone = append(gone, p.needlessExemptions(ctx, c, applied)...)
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(lines, " "))}
 	sources.addTo(p.Objects[own], lines)
 	p.memory.addTo(p.Objects[own])

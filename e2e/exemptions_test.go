@@ -58,6 +58,7 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 	projects.add(t, "store", greeterOn("m2"))
 	projects.add(t, "mail", mirrorService(helloImage, `ports: ["18090:80"], `+placedOn("m2")))
 	projects.deploy(t, c)
+	c.must(t, 1, "fork", "store", "trial")
 	c.sh(t, 3, "nft 'table inet wall { chain input { type filter hook input priority 0; th dport 18090 drop; }; }'")
 	s := stranger{c.lan(t)}
 	check(t, s.Up(t.Context()))
@@ -87,7 +88,7 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 	allConnect()
 	calls.continues(t, 20)
 	calls.end(t)
-	if after := c.processes(t); len(before) != len(projects) || !maps.Equal(before, after) {
+	if after := c.processes(t); len(before) != len(projects)+1 || !maps.Equal(before, after) {
 		t.Errorf("the containers were %v, and are %v", before, after)
 	}
 

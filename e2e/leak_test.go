@@ -139,6 +139,7 @@ func TestBackupHidesItsCredentials(t *testing.T) {
 		}
 	})
 	c.awaitReady(t, 1, "pod/discreet")
+	c.must(t, 1, "secret", "reveal", "discreet", "password") // so that it is searched for
 	c.must(t, 1, "volume", "backup", "discreet-data")
 	stop()
 	if watching.Wait(); watched == nil || len(allSecrets()) != 2 {

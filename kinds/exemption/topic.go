@@ -50,6 +50,16 @@ func (u Use) Key(topic string) api.Key {
 	return Key(cmp.Or(u.Object.Namespace, api.DefaultNamespace), topic)
 }
 
+// In returns the same use in another project.
+func (u Use) In(project string) Use {
+	if selector.Is(u.Object) {
+		u.Object.Name = project
+	} else {
+		u.Object.Namespace = project
+	}
+	return u
+}
+
 // Covers reports whether a use keeps the earlier default of the topic with a name. The answer changes only with an Exemption, or
 // with the feature level of a manager.
 func Covers(c lifecycle.Cluster, topic string, u Use) bool {

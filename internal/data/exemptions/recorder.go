@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
@@ -117,6 +118,7 @@ func (r Recorder) round(ctx context.Context) (unfinished bool) {
 func nextStep(c lifecycle.Cluster, topics []exemption.Topic) (change project.Change, basis []api.Key) {
 	basis = []api.Key{exemption.Upgrade()}
 	needed := exemption.Needed(c, topics)
+	maps.DeleteFunc(needed, func(key api.Key, _ api.Fields) bool { return fork.Is(c, key.Namespace) }) // its fence is stricter
 	for _, key := range slices.SortedFunc(maps.Keys(needed), api.Key.Compare) {
 		change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditApply, Key: key, Fields: needed[key]})
 	}

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
 )
@@ -84,9 +85,10 @@ func partsOf(c *peer.Core, key api.Key) (parts []Part) {
 	return parts
 }
 
-// isWritten reports whether an object belongs to the specs of its project. Those that loops make don't, nor do one-off pods.
+// isWritten reports whether an object belongs to the specs of its project. Those that loops make don't, nor do one-off pods
+// and exemptions.
 func isWritten(o *crdt.Object) bool {
-	return !strings.HasPrefix(o.Creator(), api.LoopAuthor) && !pod.IsOneOff(o.Values())
+	return !strings.HasPrefix(o.Creator(), api.LoopAuthor) && !pod.IsOneOff(o.Values()) && !exemption.Is(api.Key(o.Ref()))
 }
 
 // Keys returns the keys of the parts.

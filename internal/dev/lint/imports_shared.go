@@ -153,7 +153,7 @@ func dataRules() []Rule {
 			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "internal/data/exemptions", Own: []string{
-			"api", "internal/data/project", "kinds/exemption", "kinds/features", "lifecycle", "peer",
+			"api", "internal/data/project", "internal/spec/fork", "kinds/exemption", "kinds/features", "lifecycle", "peer",
 		}},
 		{Of: "internal/data/updater", Own: []string{
 			"api", "api/v1", "crdt", "internal/auth/access", "internal/data/project", "internal/data/rollback", "internal/diagnose/finding",
