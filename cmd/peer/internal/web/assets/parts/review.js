@@ -75,11 +75,11 @@ function Outcome({ applied }) {
 }
 
 /**
- * Returns the old values that a plan overwrites. It leaves out the new values, since some are random.
+ * Returns the old values that a plan overwrites. It leaves out the new values and fields, since some are random.
  * @param {Proposal} [proposal]
  */
 const editsOf = (proposal) => JSON.stringify(proposal?.plan.objects
-  .map(({ key, result, diff }) => [key, result, diff.map((d) => [d.path, d.old])]));
+  .map(({ key, result, diff }) => [key, result, diff.filter((d) => d.old).map((d) => [d.path, d.old])]));
 
 /** @param {{change: Change, onClose: (applied?: Applied) => void}} props */
 export function Review({ change, onClose }) {
