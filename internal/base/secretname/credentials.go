@@ -21,12 +21,19 @@ var (
 	privateKey = lazy.Regexp(`-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?s:.*?))(?:-----END|$)`)
 	knownToken = lazy.Regexp(`\b(eyJ[\w-]{8,}\.[\w.-]+|(?:gh[opsur]_|github_pat_|glpat-|xox[abps]-|[sr]k_(?:live|test)_|whsec_|sk-)` +
 		`[\w-]{16,})`)
+	botToken = lazy.Regexp(`(` + BotToken + `)`)
 	// assignment matches a setting in a connection string, a query, a command line, or a file of most formats.
 	assignment = lazy.Regexp(`([A-Za-z][\w.-]*)["']?[ \t]*(?:=>|=|:[ \t]|["']:|["'],)[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\s;&"']+))`)
 	// directive matches a setting without an equals sign, as in redis.conf or a command's flag.
 	directive = lazy.Regexp(`(?m)(?:^[ \t]*|--)([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"'=:-][^\s;]*))(?:;|[ \t]*$|[ \t]+-)`)
+	// element matches a setting in XML, whose name is that of the element or that in an attribute.
+	element = lazy.Regexp(`<(?:[\w:.-]+\s+(?:key|name)=["']([\w:.-]+)["']|([\w:.-]+))` +
+		`(?:\s+value=["']([^"'\n]+)["']|(?:\s[^<>]*)?>\s*(?:<!\[CDATA\[(.+?)\]\]>|([^<>\n]*[^<>\s]))\s*</)`)
+	// netrcPassword matches an entry of a netrc file, and bracedPassword one with special characters in a connection string of ODBC.
+	netrcPassword  = lazy.Regexp(`(?m)^[ \t]*(?:machine\s+\S+(?:\s+login\s+\S+)?|default\s+login\s+\S+)\s+password\s+"?([^\s"]+)`)
+	bracedPassword = lazy.Regexp(`(?i);[ \t]*(?:pwd|password)=\{([^{}\n]+)\}`)
 	// expression matches a setting's value that is code, or a placeholder of a template.
-	expression = lazy.Regexp(`^(\$\{|\{\{|%\(|\$[A-Z_]+$|[A-Za-z_.]+[(\[]|(this|self|process|config|req)\.)`)
+	expression = lazy.Regexp(`^(\$[{(]|\x60|\{\{|%\(|\$[A-Z_]+$|[A-Za-z_.]+[(\[]|(this|self|process|config|req)\.)`)
 
 	address     = lazy.Regexp(`://[^\s"'<>]*`)
 	urlPassword = lazy.Regexp(`^://[^:/]*:(\D.*|\d+[^\d/].*|\d+)@`)
@@ -34,7 +41,9 @@ var (
 	// goPassword matches the DSN of Go's driver for MySQL, which has no scheme.
 	goPassword = lazy.Regexp(`^[\w.-]+:(\S+)@(?:tcp|unix)\(`)
 	hookURL    = lazy.Regexp(`^://(hooks\.|[^/]*/(.*/)?(web)?hooks?/|api\.telegram\.org/|hc-ping\.com/)`)
-	token      = lazy.Regexp(`^[\w+/=.~-]{20,}$`)
+	// notifier matches the schemes with which Apprise and Shoutrrr name a service. The token may be anywhere in such a URL.
+	notifier = lazy.Regexp(`^(tgram|telegram|discord|slack|gotifys?|pover|pushover|pbul|pushbullet|(ms)?teams|mmosts?|mattermost)$`)
+	token    = lazy.Regexp(`^[\w+/=.~-]{20,}$`)
 )
 
 // IsCredential reports whether a named value is a credential, or contains one.
@@ -51,7 +60,10 @@ func Credentials(name, value string) []string {
 	}
 
 	says := hintOf(name)
-	found := slices.Concat(inAddresses(value, says == webhook), inSettings(value), groups(privateKey(), value), groups(knownToken(), value))
+	found := slices.Concat(inAddresses(value, says == webhook), inSettings(value), inElements(value))
+	for _, form := range []*regexp.Regexp{privateKey(), knownToken(), botToken(), netrcPassword(), bracedPassword()} {
+		found = append(found, groups(form, value)...)
+	}
 	if isWhole(says, value) {
 		found = append(found, value)
 	}
@@ -125,6 +137,21 @@ func inAddresses(text string, isHook bool) (found []string) {
 		if len(logins) == 0 && strings.HasPrefix(scheme, "http") {
 			found = append(found, inPath(one, isHook || hookURL().MatchString(one))...)
 		}
+		if notifier().MatchString(scheme) {
+			found = append(found, inNotifier(one)...)
+		}
+	}
+	return found
+}
+
+// inNotifier returns the tokens in the URL of a notifier without its scheme. They have letters of both cases, unlike hosts and ids.
+func inNotifier(address string) (found []string) {
+	address, _, _ = strings.Cut(address, "?")
+	for part := range strings.FieldsFuncSeq(address, func(r rune) bool { return strings.ContainsRune("/:@,", r) }) {
+		hasBothCases := part != strings.ToLower(part) && part != strings.ToUpper(part)
+		if looksRandom(part) || (hasBothCases && len(part) >= 12 && part[0] != '#') {
+			found = append(found, part)
+		}
 	}
 	return found
 }
@@ -157,14 +184,36 @@ func inSettings(text string) (found []string) {
 
 		m := assignment().FindStringSubmatch(rest[at[0]:at[1]])
 		value := m[2] + m[3] + m[4]
-		says := hintOf(m[1])
-		if (says == certain && isWhole(says, value) && !expression().MatchString(value)) || (says == likely && looksRandom(value)) {
+		if isCredentialSetting(m[1], value) {
 			found = append(found, value)
 			rest = rest[at[1]:]
 		} else {
 			rest = rest[at[3]:] // the value may hold further settings
 		}
 	}
+}
+
+// inElements is like [inSettings], for XML.
+func inElements(text string) (found []string) {
+	for _, m := range element().FindAllStringSubmatch(text, -1) {
+		if value := m[3] + m[4] + m[5]; isCredentialSetting(m[1]+m[2], value) {
+			found = append(found, value)
+		}
+	}
+	return found
+}
+
+// isCredentialSetting reports whether a setting inside a text is a credential. There, Pwd is a password unless it is a directory.
+func isCredentialSetting(name, value string) bool {
+	says := hintOf(name)
+	if strings.EqualFold(name, "pwd") && !strings.HasPrefix(value, "/") {
+		says = certain
+	}
+
+	if says == certain {
+		return isWhole(says, value) && !expression().MatchString(value)
+	}
+	return says == likely && looksRandom(value)
 }
 
 // groups returns the first group of each match, without surrounding space.

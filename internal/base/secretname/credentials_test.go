@@ -8,6 +8,8 @@ import (
 
 const random = "Zq7kW9x2Lp4Rt8Yb3Nc6Vd1M"
 
+const bot = "123456789:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw"
+
 func TestCredentialsAreFoundByNameOrForm(t *testing.T) {
 	const whole = "the whole value"
 	for _, tt := range []struct{ name, value, want string }{
@@ -41,7 +43,26 @@ func TestCredentialsAreFoundByNameOrForm(t *testing.T) {
 		{"app.json", `{"db":{"host":"db","password":"hunter2"}}`, "hunter2"},
 		{"wp-config.php", `define('DB_PASSWORD', 'hunter2');`, "hunter2"},
 		{"tls.pem", "-----BEGIN PRIVATE KEY-----\nMIIE\n-----END PRIVATE KEY-----\n", "MIIE"},
+		{"LDAP_BINDPW", "hunter2", whole},
+		{"DBPW", "hunter2", whole},
+		{"nslcd.conf", "uri ldap://a\nbindpw hunter2\n", "hunter2"},
+		{"CS", "Server=db;Uid=a;Pwd=hunter2;", "hunter2"},
+		{"ODBC", "DSN=a;PWD={a;b};UID=a", "a;b {a"},
+		{"TELEGRAM_BOT", bot, whole},
+		{"NOTIFY", "tgram://" + bot + "/-1001234567890", bot + " " + bot[10:]},
+		{"NOTIFY", "discord://" + random + "@123456789012345678", random},
+		{"NOTIFY", "gotify://push.example.com/AzyoeNS.D4iJLVa?title=NightlyBackups", "AzyoeNS.D4iJLVa"},
+		{"netrc", "machine a.test login ada password first\ndefault login bob password second\n", "first second"},
+		{"settings.xml", "<server><username>ada</username><password>hunter2</password></server>", "hunter2"},
+		{"a.xml", "<db:password type='plain'>\n  <![CDATA[a<b]]>\n</db:password>", "a<b"},
+		{"web.config", `<add key="SmtpPassword" value="first"/><entry key='database.password'>second</entry>`, "first second"},
 
+		{"PWD", "/opt", ""},
+		{"start.sh", "PWD=/\nPWD=$(pwd)\npwd=`pwd`\nOLDPWD=/x\n", ""},
+		{"help.txt", "Your login and password combination is wrong.\nThe default password changes.", ""},
+		{"form.html", `<label for="password">Your password</label><input name="password" value=""><b>Password</b>`, ""},
+		{"pom.xml", "<password>${env.PASSWORD}</password><key>CFBundleName</key>", ""},
+		{"NOTIFY", "mattermost://chat.example.com/general", ""},
 		{"RAILS_ENV", "production", ""},
 		{"POSTGRES_USER", "postgres", ""},
 		{"DB_PASSWORD", "", ""},

@@ -4,10 +4,13 @@ import "starling.dev/starling/internal/base/lazy"
 
 // Password and Token are parts of regular expressions. They match a name as programs print it, also with dots and dashes.
 const (
-	Password = `(?:[\w.-]*(?:passw(?:or)?d|passphrase|pwd|[_.-]pw|[^y\s/]pass)|pass)`
+	Password = `(?:[\w.-]*(?:passw(?:or)?d|passphrase|pwd|[\w.-]pw|[^y\s/]pass)|pass)`
 	Token    = `[\w.-]*(?:secret|token|(?:api|access|account|app|secret|private|master|encryption|signing)[_.-]?key(?:_base)?|` +
 		`credentials?)`
 )
+
+// BotToken is a part of a regular expression that matches the token of a Telegram bot.
+const BotToken = `\d{5,}:AA[\w-]{30,}`
 
 var (
 	guardsData = lazy.Regexp(`(?i)pass|pwd|encryption|secret_?key`)

@@ -20,6 +20,8 @@ const (
 	passwordName = secretname.Password
 	tokenName    = secretname.Token
 	assignment   = `\\*["']?\]?[ \t]*(?:=>|[=:])[ \t]*`
+	// workingDirectory matches the shell's variables. After a semicolon, PWD is the password of a connection string.
+	workingDirectory = `^[^\w;]?(?:OLD)?PWD[\\"':= ]+/`
 )
 
 // credentialForm is one way in which programs print credentials.
@@ -41,7 +43,7 @@ var credentialForms = []credentialForm{
 	// Headers, settings and flags.
 	{pattern: lazy.Regexp(`(?i)\b(?:authorization|cookie)` + assignment + `[\[\\"']*([^\n"'\\]+)`)},
 	{pattern: lazy.Regexp(`(?i)\bbearer ([\w.~+/=-]{16,}|[\w.~+/-]*\d[\w.~+/=-]*)`)},
-	{lazy.Regexp(nameStart + passwordName + assignment + anyValue), lazy.Regexp(`: (YES|NO)\)\W*$`)},
+	{lazy.Regexp(nameStart + passwordName + assignment + anyValue), lazy.Regexp(`: (YES|NO)\)\W*$|` + workingDirectory)},
 	{lazy.Regexp(nameStart + tokenName + assignment + anyValue), lazy.Regexp(`(^|\W)(secret|token|credentials?): [a-z-]+\W*$`)},
 	{pattern: lazy.Regexp(`(?i)--(?:` + passwordName + `|` + tokenName + `) +` + anyValue), except: lazy.Regexp(` (-.*|[A-Z]+\W*)$`)},
 	{pattern: lazy.Regexp(`(?i)--(?:` + passwordName + `|` + tokenName + `)\\*["'],? ?(` + quotedValue + `)`)},
@@ -52,6 +54,7 @@ var credentialForms = []credentialForm{
 
 	// Tokens that have a known form.
 	{pattern: lazy.Regexp(`\b(eyJ[\w-]{8,}\.[\w.-]+|(?:gh[opsur]_|github_pat_|glpat-|xox[abps]-|[sr]k_live_|AKIA)[\w-]{16,})`)},
+	{pattern: lazy.Regexp(`(` + secretname.BotToken + `)`)},
 }
 
 // colour matches a terminal's code for a colour, also in a quoted text. Loggers put one between a name and its value.

@@ -83,7 +83,7 @@ func (s *Source) Credentials(ctx context.Context, key api.Key, id string) ([]str
 	return found, err
 }
 
-// version is one value that a secret has or had.
+// version is one value that a secret or a config has or had. The ref of a config's value is its content.
 type version struct{ name, ref string }
 
 func (s *Source) find(ctx context.Context, key api.Key, id string) (found []string, complete bool, err error) {
@@ -100,10 +100,13 @@ func (s *Source) find(ctx context.Context, key api.Key, id string) (found []stri
 		return nil, false, nil
 	}
 
-	u, secrets := usesOf(key.Namespace, specsOf(pods[i])), map[api.Key][]*crdt.Object{}
+	u, sources := usesOf(key.Namespace, specsOf(pods[i])), map[api.Key][]*crdt.Object{}
 	err = s.Core.Query(ctx, func(c *peer.Core) {
 		for v := range u.given {
-			secrets[v.secret] = c.Incarnations(v.secret)
+			sources[v.secret] = c.Incarnations(v.secret)
+		}
+		for key := range u.configs {
+			sources[key] = c.Incarnations(key)
 		}
 	})
 	if err != nil {
@@ -111,14 +114,15 @@ func (s *Source) find(ctx context.Context, key api.Key, id string) (found []stri
 	}
 
 	versions := map[api.Key][]version{}
-	for key, incarnations := range secrets {
+	for key, incarnations := range sources {
 		versions[key] = versionsOf(incarnations)
 	}
 	found, complete = s.collect(u, versions)
 	return found, complete, nil
 }
 
-// collect returns the credentials in all versions of the secrets that a pod uses. complete is false if one that it got can't be masked.
+// collect returns the credentials in all versions of the secrets and configs that a pod uses. complete is false if one that it got from
+// a secret can't be masked.
 func (s *Source) collect(u uses, versions map[api.Key][]version) (found []string, complete bool) {
 	s.mu.Lock()
 	s.expire()
@@ -126,7 +130,7 @@ func (s *Source) collect(u uses, versions map[api.Key][]version) (found []string
 
 	found, complete = slices.DeleteFunc(u.literal, u.isPublic), true
 	for key, list := range versions {
-		complete = complete && len(list) > 0 // else the secret has not arrived, or was collected
+		complete = complete && (len(list) > 0 || u.configs[key]) // else the secret has not arrived, or was collected
 		for _, v := range list {
 			name := valueName{key, v.name}
 			credentials, maskable := s.search(search{role{name, has(u.archives, name), u.passwords[name]}, v.ref})
@@ -157,8 +161,11 @@ func (s *Source) search(what search) ([]string, bool) {
 		return result.value, true
 	}
 
-	value, isHeld := delivered.value, isDelivered
-	if !isDelivered {
+	value, isHeld := delivered.value, true
+	switch {
+	case !secret.Is(what.secret):
+		value = what.ref
+	case !isDelivered:
 		value, isHeld = s.Value(what.secret, what.ref)
 	}
 	if !isHeld {
@@ -183,7 +190,7 @@ func specsOf(o *crdt.Object) []api.Fields {
 	return specs
 }
 
-// versionsOf returns the values of all incarnations of a secret.
+// versionsOf returns the values of all incarnations of a secret or a config.
 func versionsOf(incarnations []*crdt.Object) (list []version) {
 	for _, o := range incarnations {
 		for _, rev := range o.Revs() {
@@ -193,7 +200,7 @@ func versionsOf(incarnations []*crdt.Object) (list []version) {
 					written[op.Path] = op.Value
 				}
 			}
-			for name, ref := range written.Map(secret.Values) {
+			for name, ref := range config.Entries(written) {
 				list = append(list, version{name, ref})
 			}
 		}

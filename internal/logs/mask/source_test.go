@@ -80,6 +80,24 @@ func TestWhichValuesAreAPodsCredentials(t *testing.T) {
 	}
 }
 
+func TestThePasswordInAConfigIsMasked(t *testing.T) {
+	u := usesOf(api.DefaultNamespace, []api.Fields{{app + "mounts.m.config": `"my-cnf"`}, env("A", "${config/missing:a}")})
+	versions := map[api.Key][]version{}
+	for key := range u.configs {
+		versions[key] = nil
+	}
+	versions[config.Key(api.DefaultNamespace, "my-cnf")] = []version{
+		{"my.cnf", "[client]\nhost = db.internal\npassword = in-a-file\n"},
+		{"short.cnf", "password = abc"},
+		{"all", config.Pack(map[string]string{"a.env": "A=1\nAPI_TOKEN=in-an-archive\n"}, nil)},
+	}
+
+	found, complete := (&Source{}).collect(u, versions)
+	if got := strings.Join(found, " "); got != "in-a-file in-an-archive" || !complete {
+		t.Errorf("got %q, complete: %v", got, complete)
+	}
+}
+
 func TestADeliveredValueCountsBeforeTheVaultHasIt(t *testing.T) {
 	s := &Source{}
 	values, versions := map[string]string{"password": "just-arrived"}, map[string]string{"password": config.Version("password")}

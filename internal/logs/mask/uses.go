@@ -22,6 +22,8 @@ type valueName struct {
 type uses struct {
 	// given holds the values that a container gets. archives holds those whose files it gets, and passwords those that a spec uses as one.
 	given, archives, passwords map[valueName]bool
+	// configs holds those that a container gets. Earlier releases stored mounted files in them.
+	configs map[api.Key]bool
 	// literal holds the credentials that a spec has in clear text.
 	literal []string
 	// public holds the words of the namespace and the images.
@@ -32,8 +34,13 @@ func has(set map[valueName]bool, v valueName) bool { return set[v] || set[valueN
 
 func usesOf(namespace string, specs []api.Fields) uses {
 	u := uses{given: map[valueName]bool{}, archives: map[valueName]bool{}, passwords: map[valueName]bool{}}
-	u.public = []string{namespace}
+	u.configs, u.public = map[api.Key]bool{}, []string{namespace}
 	for _, spec := range specs {
+		for _, source := range pod.Sources(namespace, spec) {
+			if !secret.Is(source) {
+				u.configs[source] = true
+			}
+		}
 		for _, use := range pod.SecretUses(namespace, spec) {
 			v := valueName{use.Secret, use.Name}
 			u.given[v] = true

@@ -20,12 +20,14 @@ type role struct {
 	isArchive, isPassword bool
 }
 
-// credentialsIn returns the credentials in a value of a secret.
+// credentialsIn returns the credentials in a value of a secret or a config.
 func credentialsIn(r role, value string) []string {
 	isVariable := secret.IsVariables(r.secret)
 	switch {
 	case isVariable && r.name == secret.Settings: // no container gets it
 		return nil
+	case !secret.Is(r.secret):
+		return slices.Concat(secretname.Credentials(r.name, value), credentialsInArchive(value))
 	case r.isArchive:
 		return credentialsInArchive(value)
 	case r.isPassword:
