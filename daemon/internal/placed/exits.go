@@ -35,9 +35,7 @@ func (w *ExitWatcher) Run(ctx context.Context) error {
 		w.Meter.Exited(key, fields, e)
 		e.Unleased = w.Leases.Ended(e.PodID, e.At)
 		e.Worked = pod.Worked(fields, e)
-		if pod.Confidential(fields, fields) {
-			e.LastLines = w.masked(ctx, key, e)
-		}
+		e.LastLines = w.masked(ctx, key, e, pod.Confidential(fields, fields))
 		if len(e.LastLines) > 0 {
 			e.LastLines = strings.Split(finding.MaskCredentials(strings.Join(e.LastLines, "\n")), "\n")
 		}
@@ -51,10 +49,10 @@ func (w *ExitWatcher) Run(ctx context.Context) error {
 	})
 }
 
-// masked returns the last lines of a container without the values of its pod's secrets, or nil if they must be withheld.
-func (w *ExitWatcher) masked(ctx context.Context, key api.Key, e host.Exit) []string {
+// masked returns the last lines of a container without its pod's credentials, or nil if they must be withheld.
+func (w *ExitWatcher) masked(ctx context.Context, key api.Key, e host.Exit, confidential bool) []string {
 	m, ok := w.Masks.Of(ctx, key, e.PodID)
-	if !ok {
+	if confidential && !ok {
 		return nil
 	}
 	return m.Lines(e.LastLines)

@@ -125,12 +125,12 @@ func (p *Prober) askExec(ctx context.Context, w watch, args []string) error {
 // quote returns the end of a command's output for a message, or "" if it must be withheld.
 func (p *Prober) quote(ctx context.Context, w watch, out *tail) string {
 	text, cut := out.kept()
-	if !w.secret || text == "" {
-		return shorten(finding.MaskCredentials(text))
+	if text == "" {
+		return ""
 	}
 
 	m, ok := p.cfg.Mask(ctx, w.key, w.id)
-	if !ok {
+	if w.secret && !ok {
 		return ""
 	}
 	return shorten(finding.MaskCredentials(m.Tail(text, cut)))

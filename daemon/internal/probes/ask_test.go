@@ -41,7 +41,7 @@ func asking(t *testing.T, ports map[uint16]string) *Prober {
 			return 3, nil
 		},
 		Runtime: func(context.Context) (host.RuntimeFacts, error) { return host.RuntimeFacts{}, nil },
-		Mask:    func(context.Context, api.Key, string) (mask.Mask, bool) { return mask.Mask{}, false },
+		Mask:    noMask,
 	})
 }
 
@@ -117,6 +117,7 @@ func TestUnansweredIsNoAnswer(t *testing.T) {
 		{what: "a disk is full", exec: fails, facts: host.RuntimeFacts{Full: "a disk is full"}},
 	} {
 		p := New(Config{
+			Mask:    noMask,
 			Exec:    func(ctx context.Context, _, _ string, _ oci.ExecSpec) (uint32, error) { return 0, tt.exec(ctx) },
 			Runtime: func(context.Context) (host.RuntimeFacts, error) { return tt.facts, tt.down },
 		})
@@ -127,12 +128,14 @@ func TestUnansweredIsNoAnswer(t *testing.T) {
 	}
 }
 
+func noMask(context.Context, api.Key, string) (mask.Mask, bool) { return mask.Mask{}, false }
+
 func TestTailKeepsTheEnd(t *testing.T) {
 	out := &tail{}
 	for i := range 100 {
 		fmt.Fprintf(out, "line %d\n", i)
 	}
-	if s := new(Prober).quote(t.Context(), watch{}, out); len(s) > maxProbeOutput || !strings.HasSuffix(s, "line 99") {
+	if s := New(Config{Mask: noMask}).quote(t.Context(), watch{}, out); len(s) > maxProbeOutput || !strings.HasSuffix(s, "line 99") {
 		t.Errorf("kept %q", s)
 	}
 }
@@ -154,9 +157,11 @@ func TestProbeOfPodWithSecretMasksItsValues(t *testing.T) {
 			},
 			Mask: func(context.Context, api.Key, string) (mask.Mask, bool) { return mask.New(password) },
 		})
-		err := p.ask(t.Context(), watch{secret: true}, pod.Probe{Exec: []string{"login"}, Timeout: time.Minute})
-		if want := "it exited with code 1: " + tt.want; err == nil || err.Error() != want {
-			t.Errorf("%v, want %s", err, want)
+		for _, w := range []watch{{secret: true}, {}} { // a config may have the password too
+			err := p.ask(t.Context(), w, pod.Probe{Exec: []string{"login"}, Timeout: time.Minute})
+			if want := "it exited with code 1: " + tt.want; err == nil || err.Error() != want {
+				t.Errorf("%v, want %s", err, want)
+			}
 		}
 	}
 }

@@ -38,6 +38,7 @@ func TestOnlyAFailureDuringAFreezeIsAskedAgain(t *testing.T) {
 				var freezes oci.Freezes
 				tries, thaw := 0, time.Now().Add(c.frozenFor)
 				p := New(Config{
+					Mask: noMask,
 					Dial: func(context.Context, string, uint16) (net.Conn, error) {
 						tries++
 						if tries == 1 {

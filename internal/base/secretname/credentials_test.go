@@ -56,30 +56,6 @@ func TestCredentialsAreFoundByNameOrForm(t *testing.T) {
 		{"settings.xml", "<server><username>ada</username><password>hunter2</password></server>", "hunter2"},
 		{"a.xml", "<db:password type='plain'>\n  <![CDATA[a<b]]>\n</db:password>", "a<b"},
 		{"web.config", `<add key="SmtpPassword" value="first"/><entry key='database.password'>second</entry>`, "first second"},
-
-		{"PWD", "/opt", ""},
-		{"start.sh", "PWD=/\nPWD=$(pwd)\npwd=`pwd`\nOLDPWD=/x\n", ""},
-		{"help.txt", "Your login and password combination is wrong.\nThe default password changes.", ""},
-		{"form.html", `<label for="password">Your password</label><input name="password" value=""><b>Password</b>`, ""},
-		{"pom.xml", "<password>${env.PASSWORD}</password><key>CFBundleName</key>", ""},
-		{"NOTIFY", "mattermost://chat.example.com/general", ""},
-		{"RAILS_ENV", "production", ""},
-		{"POSTGRES_USER", "postgres", ""},
-		{"DB_PASSWORD", "", ""},
-		{"ALLOW_EMPTY_PASSWORD", "yes", ""},
-		{"DB_PASSWORD_FILE", "/run/secrets/db", ""},
-		{"TLS_KEY", "/etc/ssl/site.key", ""},
-		{"TOKEN_TTL", "3600s", ""},
-		{"PASSWORD_RESET_SUBJECT", "Reset your password", ""},
-		{"STRIPE_PUBLISHABLE_KEY", random, ""},
-		{"GIT_SHA", "e797e366a9f143f619b9bf0c44085419f559dec3", ""},
-		{"CACHE_BYPASS", "cookie", ""},
-		{"QUEUE", "orders-eu-west-1-production", ""},
-		{"WEBHOOK_URL", "https://n8n.example.com/api/webhook", ""},
-		{"DATABASE_URL", "postgres://shop@db:5432/shop", ""},
-		{"PROFILE", "https://example.com:8443/users/@alice", ""},
-		{"app.py", "password = os.environ['DB']\ntoken: ${TOKEN}\n", ""},
-		{"nginx.conf", "location / {\n  proxy_pass http://web:8080;\n}\n", ""},
 	} {
 		want := strings.Fields(tt.want)
 		if tt.want == whole {
@@ -87,6 +63,38 @@ func TestCredentialsAreFoundByNameOrForm(t *testing.T) {
 		}
 		if got := Credentials(tt.name, tt.value); !slices.Equal(got, want) {
 			t.Errorf("%s=%s: got %q, want %q", tt.name, tt.value, got, want)
+		}
+	}
+}
+
+func TestOrdinaryValuesAreNoCredentials(t *testing.T) {
+	for _, tt := range []struct{ name, value string }{
+		{"PWD", "/opt"},
+		{"start.sh", "PWD=/\nPWD=$(pwd)\npwd=`pwd`\nOLDPWD=/x\n"},
+		{"help.txt", "Your login and password combination is wrong.\nThe default password changes."},
+		{"form.html", `<label for="password">Your password</label><input name="password" value=""><b>Password</b>`},
+		{"pom.xml", "<password>${env.PASSWORD}</password><key>CFBundleName</key>"},
+		{"NOTIFY", "mattermost://chat.example.com/general"},
+		{"RAILS_ENV", "production"},
+		{"POSTGRES_USER", "postgres"},
+		{"DB_PASSWORD", ""},
+		{"ALLOW_EMPTY_PASSWORD", "yes"},
+		{"DB_PASSWORD_FILE", "/run/secrets/db"},
+		{"TLS_KEY", "/etc/ssl/site.key"},
+		{"TOKEN_TTL", "3600s"},
+		{"PASSWORD_RESET_SUBJECT", "Reset your password"},
+		{"STRIPE_PUBLISHABLE_KEY", random},
+		{"GIT_SHA", "e797e366a9f143f619b9bf0c44085419f559dec3"},
+		{"CACHE_BYPASS", "cookie"},
+		{"QUEUE", "orders-eu-west-1-production"},
+		{"WEBHOOK_URL", "https://n8n.example.com/api/webhook"},
+		{"DATABASE_URL", "postgres://shop@db:5432/shop"},
+		{"PROFILE", "https://example.com:8443/users/@alice"},
+		{"app.py", "password = os.environ['DB']\ntoken: ${TOKEN}\n"},
+		{"nginx.conf", "location / {\n  proxy_pass http://web:8080;\n}\n"},
+	} {
+		if got := Credentials(tt.name, tt.value); len(got) > 0 {
+			t.Errorf("%s=%s: got %q", tt.name, tt.value, got)
 		}
 	}
 }

@@ -113,10 +113,7 @@ func containerRef(o *lifecycle.Object, name string) container.Ref {
 func (k *Containers) maskOf(ctx context.Context, key api.Key, id string, confidential bool) quote.Mask {
 	secrets := sync.OnceValues(func() (mask.Mask, bool) { return k.Masks.Of(ctx, key, id) })
 	return func(lines []string) []string {
-		if !confidential {
-			return lines
-		}
-		if m, ok := secrets(); ok {
+		if m, ok := secrets(); ok || !confidential {
 			return m.Lines(lines)
 		}
 		return nil

@@ -106,12 +106,9 @@ func (t *Traffic) pageMask(ctx context.Context, at netip.Addr) func(string) stri
 			confidential = pod.Confidential(o.Fields, o.Results["container"].Outputs)
 		}
 	})
-	if err == nil && !confidential {
-		return func(text string) string { return text }
-	}
 
 	m, ok := t.Containers.Masks.Of(ctx, p.Key, p.ID)
-	if !ok {
+	if err != nil || (confidential && !ok) {
 		return withhold
 	}
 	return func(text string) string { return m.Tail(text, false) }
