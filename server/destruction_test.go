@@ -257,6 +257,22 @@ func TestAMemberGetsNoValueOfAnUnusedOrDeletedSecret(t *testing.T) {
 	wantValues(access.Caller{Kind: access.Manager, Machine: member.Machine}, 1)
 }
 
+func TestAMemberGetsOnlyTheValuesThatItsPodsName(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Secret shop/db", "values: {web: for-the-web, db: for-the-db}"),
+		workload("Pod shop/web", "env: {A: '${secret/db:web}'}"))
+	m.rest()
+	member := access.Caller{Kind: access.Member}
+	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) { member.Machine, _ = c.IDOf("m1") }))
+
+	req := &apiv1.ExportSecretRequest{Key: keyTo(shopSecret), Refs: m.vault.List()[shopSecret]}
+	got, err := m.calledBy(member).ExportSecret(t.Context(), req)
+	must(t, err)
+	if salted := got.GetSalted(); len(salted) != 1 || !strings.HasSuffix(string(salted[0]), "for-the-web") {
+		t.Errorf("it got %q", salted)
+	}
+}
+
 func TestAChangeSetIsUndoneAlthoughAnObjectOfItIsGone(t *testing.T) {
 	s := newShop(t)
 	leaving := api.Key{Kind: "Config", Namespace: "shop", Name: "leaving"}

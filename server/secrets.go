@@ -20,8 +20,7 @@ func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 	return s.secrets.Check(ctx, req, true)
 }
 
-// ExportSecret sends the values of a secret that this machine has to another machine. A member gets only those of the namespaces
-// that allow it, and none of a deleted secret: the Namespace that ruled the member out may have gone with it, as that of a fork does.
+// ExportSecret sends the values of a secret that this machine has to another machine. A member gets only those that it uses.
 func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretRequest) (*apiv1.ExportSecretResponse, error) {
 	if len(req.GetRefs()) > vault.MaxAsked {
 		return nil, wire.Error(api.Errorf(api.Unauthorized, "a machine can fetch at most %d values at once", vault.MaxAsked))
@@ -29,17 +28,10 @@ func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretReques
 
 	key, wanted := wire.KeyOf(req.GetKey()), req.GetRefs()
 	if caller := access.CallerOf(ctx); caller.Kind != access.Manager {
-		if err := s.cfg.Vault.MayShare(ctx, key, caller.Machine); err != nil {
+		var err error
+		if wanted, err = s.cfg.Vault.Shareable(ctx, key, wanted, caller.Machine); err != nil {
 			return nil, wire.Error(err)
 		}
-		refs, err := s.cfg.Vault.Refs(ctx, key)
-		if err != nil {
-			return nil, wire.Error(err)
-		}
-		wanted = slices.DeleteFunc(wanted, func(ref string) bool {
-			_, isDeleted := refs.Deleted[ref]
-			return isDeleted
-		})
 	}
 
 	out, room := &apiv1.ExportSecretResponse{}, vault.MaxAnswer
@@ -62,8 +54,11 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 		return nil, err
 	}
 
+	refuse := func(withheld error) error {
+		return cmp.Or(s.refuseOnMember(ctx, "reveal the secrets of namespace/"+key.Namespace), wire.Error(withheld))
+	}
 	if withheld := s.cfg.Vault.MayHold(key); withheld != nil {
-		return nil, cmp.Or(s.refuseOnMember(ctx, "reveal the secrets of namespace/"+key.Namespace), wire.Error(withheld))
+		return nil, refuse(withheld)
 	}
 
 	refs, err := s.cfg.Vault.Refs(ctx, key)
@@ -76,6 +71,10 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 		noValue := api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())
 		return nil, cmp.Or(wire.Error(err), missing, wire.Error(noValue))
 	}
+	if withheld := s.cfg.Vault.MayHoldValue(key, refs, ref); withheld != nil {
+		return nil, refuse(withheld)
+	}
+
 	if err := s.trail.Before(ctx, audit.Of("reveal", key, req.GetName())); err != nil {
 		return nil, wire.Error(err)
 	}

@@ -4,5 +4,5 @@
 // and lets a machine verify what another one sends. Each machine keeps the salted values in files that are encrypted for
 // its own key (vault.go). The peer that takes a spec replaces its values with references (seal.go), and the others
 // fetch the values when they see the references (follow.go). A member gets only those of the namespaces that allow it (share.go),
-// and only while something on it uses them (uses.go).
+// and each only while something on it uses it (uses.go).
 package vault

@@ -33,7 +33,7 @@ type Follower struct {
 	// Writing must be held from reading a secret until its change is written. Its new values are stored first.
 	Writing sync.Mutex
 
-	// allowed says which secrets this machine keeps, as Run has last seen it.
+	// allowed says which values this machine keeps, as Run has last seen it.
 	allowed atomic.Pointer[allowance]
 }
 
@@ -128,7 +128,8 @@ func (f *Follower) now() time.Time {
 	return f.Now()
 }
 
-// Sync erases the values of a secret whose time is over, and fetches the missing ones. retains reports whether others have yet to expire.
+// Sync erases the values of a secret that have expired or that this machine doesn't use, and fetches the missing ones. retains reports
+// whether others have yet to expire.
 func (f *Follower) Sync(ctx context.Context, key api.Key) (retains bool, err error) {
 	r, err := f.Refs(ctx, key)
 	retained, erased := r.Split(f.now())
@@ -137,8 +138,13 @@ func (f *Follower) Sync(ctx context.Context, key api.Key) (retains bool, err err
 		err = errors.Join(err, f.eraseUnwritten(ctx, key))
 	}
 
-	slices.Reverse(r.Kept) // the current values first
-	for some := range slices.Chunk(r.Kept, MaxAsked) {
+	allowed := f.allowance()
+	kept, unused := allowed.split(key, r, r.Kept)
+	retained, unusedRetained := allowed.split(key, r, retained)
+	err = errors.Join(err, f.eraseUnused(ctx, key, r, slices.Concat(unused, unusedRetained)))
+
+	slices.Reverse(kept) // the current values first
+	for some := range slices.Chunk(kept, MaxAsked) {
 		_, failed := f.fetch(ctx, key, some, func(i Item) error {
 			defer f.Fetched()
 			return f.Put(i)
@@ -149,6 +155,29 @@ func (f *Follower) Sync(ctx context.Context, key api.Key) (retains bool, err err
 		_, _ = f.fetch(ctx, key, some, func(i Item) error { return f.Put(i) }) // no pod waits for them, and the next look tries again
 	}
 	return len(retained) > 0, err
+}
+
+// allowance returns what this machine keeps, as Run has last seen it.
+func (f *Follower) allowance() allowance {
+	if allowed := f.allowed.Load(); allowed != nil {
+		return *allowed
+	}
+	return allowance{}
+}
+
+// eraseUnused erases values that no spec on this machine names. It spares those of a pod's earlier revisions: a container may still run
+// with them, so the masks of its output need them.
+func (f *Follower) eraseUnused(ctx context.Context, key api.Key, r Refs, unused []string) error {
+	if len(unused) == 0 {
+		return nil
+	}
+
+	var names []string
+	if err := f.Core.Query(ctx, func(c *peer.Core) { names = namedEarlierOn(c, key, c.Self().Name) }); err != nil {
+		return err
+	}
+	_, unused = allowance{used: map[api.Key][]string{key: names}}.split(key, r, unused)
+	return f.Erase(key, unused...)
 }
 
 // eraseUnwritten erases the values of a deleted secret that never reached the log, because their write was interrupted.

@@ -27,11 +27,14 @@ type Refs struct {
 	Deleted map[string]time.Time
 	// Retained lists those of them that a rollback on this machine can use now. Only [Follower.Refs] sets it.
 	Retained []string
+
+	// names holds the names that each reference has had.
+	names map[string][]string
 }
 
 // RefsOf returns the references in the incarnations of a secret.
 func RefsOf(incarnations []*crdt.Object) Refs {
-	r := Refs{Deleted: map[string]time.Time{}}
+	r := Refs{Deleted: map[string]time.Time{}, names: namesIn(incarnations)}
 	for _, d := range slices.Backward(peer.Deletions(incarnations)) { // a rollback passes references on, so the last deletion counts
 		for _, ref := range refsIn(d.Object) {
 			r.Deleted[ref] = d.KeptUntil()
@@ -55,6 +58,21 @@ func RefsOf(incarnations []*crdt.Object) Refs {
 		}
 	}
 	return r
+}
+
+// namesIn returns the names of the values in all revisions of a secret, by their references.
+func namesIn(incarnations []*crdt.Object) map[string][]string {
+	names := map[string][]string{}
+	for _, o := range incarnations {
+		for _, rev := range o.Revs() {
+			for _, op := range rev.Ops {
+				if ref := strings.Trim(op.Value, `"`); isRef(ref) {
+					names[ref] = append(names[ref], api.Fields{op.Path: op.Value}.Keys(secret.Values)...)
+				}
+			}
+		}
+	}
+	return names
 }
 
 // refsIn returns the references in all revisions of an incarnation, oldest first. It may repeat some.

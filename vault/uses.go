@@ -15,12 +15,13 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// allowance says which secrets a machine keeps. The zero value is that of a manager, which keeps all.
+// allowance says which values a machine keeps. The zero value is that of a manager, which keeps all.
 type allowance struct {
 	// withheld lists the namespaces that rule the machine out.
 	withheld []string
-	// used has the secrets that something on the machine uses. If it is nil, all count as used.
-	used map[api.Key]bool
+	// used has the names of the values that something on the machine uses, sorted. The name "" stands for all values of a secret.
+	// If it is nil, all secrets count as used.
+	used map[api.Key][]string
 }
 
 // allowanceOf returns the allowance of a machine.
@@ -32,45 +33,93 @@ func allowanceOf(c lifecycle.Cluster, machine string) allowance {
 }
 
 func (a allowance) equals(b allowance) bool {
-	return slices.Equal(a.withheld, b.withheld) && maps.Equal(a.used, b.used) // used is never empty, unless it is nil
+	return slices.Equal(a.withheld, b.withheld) && maps.EqualFunc(a.used, b.used, slices.Equal) // used is never empty, unless it is nil
 }
 
 func (a allowance) rulesOut(key api.Key) bool { return slices.Contains(a.withheld, key.Namespace) }
 
-func (a allowance) keeps(key api.Key) bool { return !a.rulesOut(key) && (a.used == nil || a.used[key]) }
+// keeps reports whether the machine keeps any value of a secret.
+func (a allowance) keeps(key api.Key) bool {
+	return !a.rulesOut(key) && (a.used == nil || len(a.used[key]) > 0)
+}
+
+// split divides some references of a secret into those that the machine uses, and the others. A name covers its earlier values.
+func (a allowance) split(key api.Key, r Refs, refs []string) (used, unused []string) {
+	isUsed := func(name string) bool { return slices.Contains(a.used[key], name) }
+	if a.used == nil || isUsed("") {
+		return refs, nil
+	}
+
+	for _, ref := range refs {
+		if slices.ContainsFunc(r.names[ref], isUsed) {
+			used = append(used, ref)
+		} else {
+			unused = append(unused, ref)
+		}
+	}
+	return used, unused
+}
 
 // ofAllMachines names the secrets of the default namespace with which each machine pulls images and ships logs.
 var ofAllMachines = []string{"registries", "log-shipping"}
 
-// usedOn returns the secrets that a member needs for its pods, for the backups of its volumes, and to serve sites. Only managers order
+// usedOn returns the values that a member needs for its pods, for the backups of its volumes, and to serve sites. Only managers order
 // certificates and send alerts. It returns nil while an older manager expects all secrets on all members.
-func usedOn(c lifecycle.Cluster, member string) map[api.Key]bool {
+func usedOn(c lifecycle.Cluster, member string) map[api.Key][]string {
 	if features.ManagerBehind(c, features.Privacy) != "" {
 		return nil
 	}
 
-	var keys []api.Key
+	used := map[api.Key][]string{}
+	add := func(key api.Key, name string) {
+		if secret.Is(key) && key.Name != "" {
+			used[key] = append(used[key], name)
+		}
+	}
+
 	for _, name := range ofAllMachines {
-		keys = append(keys, secret.Key(api.DefaultNamespace, name))
+		add(secret.Key(api.DefaultNamespace, name), "")
 	}
 	isHere := func(o lifecycle.Outline) bool { return o.Machine == member }
 	for o := range lifecycle.Find(c, "Pod", isHere) {
-		keys = append(keys, pod.Sources(o.Key.Namespace, o.Fields)...)
-	}
-	for o := range lifecycle.Find(c, "Volume", isHere) {
-		keys = append(keys, volume.Backup(o.Key, o.Fields).Secret)
-	}
-	for _, o := range c.Objects("Site") {
-		keys = append(keys, site.ServedSecrets(o.Key, o.Fields)...)
-	}
-
-	used := map[api.Key]bool{}
-	for _, key := range keys {
-		if secret.Is(key) && key.Name != "" {
-			used[key] = true
+		for _, use := range pod.SecretUses(o.Key.Namespace, o.Fields) {
+			add(use.Secret, use.Name)
 		}
 	}
+	for o := range lifecycle.Find(c, "Volume", isHere) {
+		add(volume.Backup(o.Key, o.Fields).Secret, "")
+	}
+	for _, o := range c.Objects("Site") {
+		for _, key := range site.ServedSecrets(o.Key, o.Fields) {
+			add(key, "")
+		}
+	}
+
+	for key, names := range used {
+		slices.Sort(names)
+		used[key] = slices.Compact(names)
+	}
 	return used
+}
+
+// namedEarlierOn returns the names of the values of a secret that any revision of a member's pods uses.
+func namedEarlierOn(c *peer.Core, key api.Key, member string) (names []string) {
+	isHere := func(o lifecycle.Outline) bool { return o.Machine == member && o.Key.Namespace == key.Namespace }
+	for o := range lifecycle.Find(c.Cluster(nil), "Pod", isHere) {
+		for _, incarnation := range c.Incarnations(o.Key) {
+			for rev, version := range incarnation.Versions() {
+				if !rev.IsRev || incarnation.Deleted() {
+					continue
+				}
+				for _, use := range pod.SecretUses(key.Namespace, version.Spec()) {
+					if use.Secret == key {
+						names = append(names, use.Name)
+					}
+				}
+			}
+		}
+	}
+	return names
 }
 
 // opensBackupsFor reports whether a member may have to open backups with a secret that it doesn't keep: one that its volume has had

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -37,16 +39,30 @@ func TestAMemberUsesTheSecretsOfItsOwnPodsAndVolumesAndOfSites(t *testing.T) {
 	}
 	report(features.Privacy)
 	var names []string
-	for key := range usedOn(c, "b") {
-		names = append(names, key.Name)
+	for key, values := range usedOn(c, "b") {
+		names = append(names, strings.TrimSuffix(key.Name+":"+strings.Join(values, ","), ":"))
 	}
 	slices.Sort(names)
-	if want := "[backups-b env-b files-b log-shipping registries roots staff www-acme]"; fmt.Sprint(names) != want {
+	if want := "[backups-b env-b:x files-b log-shipping registries roots staff www-acme]"; fmt.Sprint(names) != want {
 		t.Errorf("it uses %v, want %s", names, want)
 	}
 
 	report(features.Privacy - 1)
 	if used := usedOn(c, "b"); used != nil {
 		t.Errorf("beside an older manager, it keeps only %v", used)
+	}
+}
+
+func TestAMemberUsesOnlyTheValuesThatItsPodsName(t *testing.T) {
+	named, mounted := secret.Key("shop", "variables"), secret.Key("shop", "files")
+	a := allowance{used: map[api.Key][]string{named: {"WEB"}, mounted: {"", "WEB"}}}
+	r := Refs{names: map[string][]string{"old": {"WEB"}, "new": {"WEB"}, "db": {"DB"}, "renamed": {"DB", "WEB"}}}
+	refs := []string{"old", "new", "db", "renamed", "unknown"}
+
+	if used, unused := a.split(named, r, refs); fmt.Sprint(used, unused) != "[old new renamed] [db unknown]" {
+		t.Errorf("it uses %v, and not %v", used, unused)
+	}
+	if used, _ := a.split(mounted, r, refs); !slices.Equal(used, refs) {
+		t.Errorf("of a mounted secret, it uses only %v", used)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -74,18 +73,21 @@ func (s Checker) Check(ctx context.Context, req *apiv1.CheckSecretRequest, every
 	if s.Alone {
 		return out, wire.Error(s.awaitSecret(ctx, req))
 	}
-	var machines, holders []peer.MemberInfo
+	var machines []peer.MemberInfo
+	questions := map[crdt.MachineID]*apiv1.CheckSecretRequest{} // for the machines that should have values
 	err := s.Read(ctx, func(c *peer.Core) *api.Error {
 		if !admit.Sealed(key) || len(c.Incarnations(key)) == 0 {
 			return inspect.NoSuch(c, key)
 		}
 		refs := vault.RefsOf(c.Incarnations(key))
-		req.Current = slices.Collect(maps.Values(refs.Current))
-		_, req.Erased = refs.Split(time.Now())
+		_, erased := refs.Split(time.Now())
+		for _, h := range vault.Holders(c, key) {
+			questions[h.ID] = &apiv1.CheckSecretRequest{Key: req.GetKey(), Current: h.Current, Erased: erased}
+		}
 		if d, isKept := peer.KeptDeletion(c, key); isKept {
 			out.KeptUntilMs = d.KeptUntil().UnixMilli()
 		}
-		machines, holders = c.Members(), vault.Holders(c, key)
+		machines = c.Members()
 		out.View, out.Deleted = sources.View(c), refs.Current == nil
 		return nil
 	})
@@ -93,15 +95,13 @@ func (s Checker) Check(ctx context.Context, req *apiv1.CheckSecretRequest, every
 		return nil, err
 	}
 
-	isHolder := func(m peer.MemberInfo) bool {
-		return slices.ContainsFunc(holders, func(h peer.MemberInfo) bool { return h.ID == m.ID })
-	}
+	isHolder := func(m peer.MemberInfo) bool { return questions[m.ID] != nil }
 	if !everyone {
-		machines = holders
+		machines = slices.DeleteFunc(slices.Clone(machines), func(m peer.MemberInfo) bool { return !isHolder(m) })
 	}
 
 	errs := fanout.Map(machines, fanout.All, func(m peer.MemberInfo) (err error) {
-		question := req
+		question := questions[m.ID]
 		if !isHolder(m) {
 			question = &apiv1.CheckSecretRequest{Key: req.GetKey(), Withheld: true}
 		}
