@@ -30,6 +30,14 @@ func (m *machine) patchAs(source secret.Source, names ...string) *apiv1.ApplyRes
 	return m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}})
 }
 
+// writeUnrecorded adds values to the secret staff without a source, as commands and earlier releases do.
+func (m *machine) writeUnrecorded(note string, names ...string) {
+	m.t.Helper()
+	req := m.request(object("Secret shop/staff", "values: {"+strings.Join(names, ": x, ")+": x}"))
+	req.Message = note
+	m.admin.write(req)
+}
+
 // wantStaff checks the names in the secret after a change, and that its answer has a note.
 func (m *machine) wantStaff(out *apiv1.ApplyResponse, names, note string) {
 	m.t.Helper()
@@ -44,7 +52,7 @@ func (m *machine) wantStaff(out *apiv1.ApplyResponse, names, note string) {
 
 func TestAValueThatLeavesItsFileLeavesTheSecret(t *testing.T) {
 	m := newMachine(t)
-	m.applyAs("", "values: {early: x}")
+	m.writeUnrecorded("set early", "early")
 	m.wantStaff(m.applyAs(secret.FromSpec, "values: {ada: a, bob: b, eve: e}, generate: {max: 16}"), "ada bob early eve max", "keeps early")
 	m.patchAs("", "carol", "eve")
 	m.wantStaff(m.applyAs("", "values: {dan: d}"), "ada bob carol dan early eve max", "")
@@ -55,6 +63,42 @@ func TestAValueThatLeavesItsFileLeavesTheSecret(t *testing.T) {
 		t.Errorf("the second apply: %v", again)
 	}
 	m.wantStaff(m.applyAs(secret.AllValues, "values: {dan: d}"), "dan", "loses ada, carol, early, eve")
+}
+
+func TestTheHistoryTellsWhichValuesCameFromAFile(t *testing.T) {
+	m := newMachine(t)
+	m.writeUnrecorded("", "first")
+	m.writeUnrecorded("", "ada", "bob", "key")
+	m.writeUnrecorded("set carol", "carol")
+	m.writeUnrecorded("import .env", "dan", "eve")
+	m.writeUnrecorded("", "alone")
+	m.admin.apply(workload("Pod shop/web", "env: {KEY: '${secret/staff:key}'}"))
+
+	out := m.applyAs(secret.FromSpec, "values: {ada: x, eve: x}", workload("Pod shop/web", ""))
+	m.wantStaff(out, "ada alone carol dan eve key", "loses bob, first")
+	m.wantStaff(m.applyAs(secret.FromSpec, "values: {ada: x, eve: x}"), "ada alone carol dan eve", "loses key")
+}
+
+func TestTheFirstFileRemovesAVisitorWhoWasAddedAlone(t *testing.T) {
+	m := newMachine(t)
+	m.writeUnrecorded("import .htpasswd", "ada")
+	m.writeUnrecorded("import .htpasswd", "bob")
+	m.writeUnrecorded("set carol", "carol")
+	m.writeUnrecorded("a new colleague", "dan")
+	m.admin.apply(object("Site shop/door", "to: 'web:80', auth: {basic: staff}"))
+
+	m.wantStaff(m.patchAs(secret.FromHtpasswd, "ada"), "ada carol dan", "loses bob")
+	m.wantStaff(m.applyAs(secret.FromSpec, "values: {eve: x}"), "ada carol eve", "loses dan")
+	m.wantStaff(m.patchAs(secret.FromHtpasswd), "carol eve", "loses ada")
+}
+
+func TestAnEmptyFileRemovesTheLastVisitor(t *testing.T) {
+	m := newMachine(t)
+	m.writeUnrecorded("import users", "ada")
+	m.wantStaff(m.patchAs(secret.FromHtpasswd), "ada", "keeps ada") // it may be a file of variables
+
+	m.admin.apply(object("Site shop/door", "to: 'web:80', auth: {basic: staff}"))
+	m.wantStaff(m.patchAs(secret.FromHtpasswd), "", "loses ada")
 }
 
 func TestManyUnusedVersionsOfVariablesLeaveTheSecret(t *testing.T) {

@@ -104,10 +104,26 @@ func (s Secret) Import(ctx context.Context, file string) error {
 	if len(r.Warnings) > 0 {
 		return errors.New(strings.Join(r.Warnings, "\n"))
 	}
-	if len(r.Values) == 0 {
-		return fmt.Errorf("%s has no line of the form NAME=VALUE", file)
+	if len(r.Values) > 0 {
+		return s.set(ctx, note, "", r.Values)
 	}
-	return s.set(ctx, note, "", r.Values)
+	return s.importEmpty(ctx, note, file)
+}
+
+// importEmpty takes a file without entries for an htpasswd file that has lost its last user, unless its name says otherwise.
+func (s Secret) importEmpty(ctx context.Context, note, file string) error {
+	noValues := fmt.Errorf("%s has no line of the form NAME=VALUE", file)
+	if strings.Contains(filepath.Base(file), ".env") {
+		return noValues
+	}
+
+	return s.change(ctx, note, func(_ api.Fields, e *apiv1.Edit) error {
+		if e.GetKind() != apiv1.EditKind_EDIT_KIND_PATCH { // there is no secret yet
+			return noValues
+		}
+		e.ValuesAre = string(secret.FromHtpasswd)
+		return nil
+	})
 }
 
 // Generate sets a random value, unless the secret has one of this name.

@@ -1,5 +1,7 @@
 package secret
 
+import "strings"
+
 // SetBy is the group of a secret's spec that says which kind of file has set each value. A value that a command has set has no entry.
 const SetBy = "spec.setBy"
 
@@ -18,3 +20,15 @@ const (
 
 // IsRecorded reports whether [SetBy] records a source.
 func (s Source) IsRecorded() bool { return s == FromSpec || s == FromHtpasswd }
+
+// SourceOfNote returns the kind of file from which a change with a note may have come, or "" if a command has set one value.
+// The commands of `peer secret` begin their notes with their names.
+func SourceOfNote(note string) Source {
+	switch command, rest, _ := strings.Cut(note, " "); {
+	case command == "import":
+		return FromHtpasswd
+	case (command == "set" || command == "generate" || command == "rotate") && !strings.Contains(rest, " "):
+		return ""
+	}
+	return FromSpec
+}

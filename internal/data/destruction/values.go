@@ -2,6 +2,7 @@ package destruction
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,6 +27,7 @@ func (r Request) FollowFiles(c *peer.Core) (edits []peer.Edit, notes []string) {
 				s.current = o.Fields
 			}
 
+			s.sources = s.sourcesOfValues(c, r.Edits)
 			notes = append(notes, s.removeValues(c, r.Edits)...)
 			s.removeVersions(c, r.Edits)
 			s.recordSources(c)
@@ -62,6 +64,7 @@ type secretEdit struct {
 	peer.Edit
 	source  secret.Source
 	current api.Fields
+	sources map[string]secret.Source // of the current values
 }
 
 func valuePath(name string) string  { return api.Child(secret.Values, name) }
@@ -79,7 +82,7 @@ func (s *secretEdit) removeValues(c *peer.Core, all []peer.Edit) (notes []string
 		if s.source == "" || s.gives(name) {
 			continue
 		}
-		if s.source != secret.AllValues && s.current.String(sourcePath(name)) != string(s.source) {
+		if s.source != secret.AllValues && s.sources[name] != s.source {
 			unknown = append(unknown, name)
 			continue
 		}
@@ -147,7 +150,7 @@ func addsBackups(edits []peer.Edit, key api.Key) bool {
 // recordSources gives each value the source that has set it last. Older peers can't store one.
 func (s *secretEdit) recordSources(c *peer.Core) {
 	records := s.source.IsRecorded() && features.Behind(c.Cluster(nil), features.Privacy) == ""
-	names := slices.Concat(s.Fields.Keys(secret.Values), s.Fields.Keys(secret.Generate), s.current.Keys(secret.SetBy))
+	names := slices.Concat(s.Fields.Keys(secret.Values), s.Fields.Keys(secret.Generate), slices.Collect(maps.Keys(s.sources)))
 	for _, name := range names {
 		path := sourcePath(name)
 		switch {
@@ -158,6 +161,8 @@ func (s *secretEdit) recordSources(c *peer.Core) {
 			if s.current.Has(path) {
 				s.Unset = append(s.Unset, path)
 			}
+		case records && !s.current.Has(path) && s.sources[name] == s.source: // it is still needed, and a later apply must know its source
+			s.Fields[path] = api.Str(string(s.source))
 		case s.Kind == peer.EditApply && !s.gives(name) && s.current.Has(path):
 			s.Fields[path] = s.current[path]
 		}

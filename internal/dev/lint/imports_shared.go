@@ -31,7 +31,7 @@ func diagnoseRules() []Rule {
 			"internal/spec/fork", "peer",
 		}},
 		{Of: "internal/diagnose/exposed", Own: []string{
-			"api", "crdt", "internal/diagnose/finding", "internal/machine/sources", "kinds/config", "kinds/secret", "peer",
+			"api", "crdt", "internal/diagnose/finding", "internal/machine/sources", "kinds/config", "kinds/pod", "kinds/secret", "peer",
 		}},
 		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/spec/wire", "kinds",
@@ -140,8 +140,8 @@ func dataRules() []Rule {
 			"vault", "volumes/record",
 		}},
 		{Of: "internal/data/destruction", Own: []string{
-			"api", "api/v1", "internal/auth/access", "internal/spec/confine", "internal/spec/fork", "internal/spec/wire", "kinds/...", "peer",
-			"volumes/record",
+			"api", "api/v1", "crdt", "internal/auth/access", "internal/spec/confine", "internal/spec/fork", "internal/spec/wire", "kinds/...",
+			"peer", "volumes/record",
 		}},
 		{Of: "internal/data/known", Own: []string{"api", "crdt", "kinds/pod", "kinds/volume", "lifecycle", "peer", "peer/engine", "volumes"}},
 		{Of: "internal/data/rollback", Own: []string{
