@@ -5,8 +5,10 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/base/lazy"
 )
 
@@ -22,6 +24,9 @@ type input struct {
 	Services []string `json:"services,omitempty"`
 	// Objects lists the sites and Allows that were last converted from them, as the inventory does. Only a stored input has any.
 	Objects []string `json:"objects,omitempty"`
+
+	// unrouted lists the services that are not selected, and whose labels ask for no route. It is not stored.
+	unrouted []string
 }
 
 var (
@@ -42,9 +47,30 @@ func (p *conversion) describeInput(files []string) input {
 	for name := range p.source.AllServices() {
 		in.Services = append(in.Services, nameOf(name))
 	}
+	for name, s := range p.source.DisabledServices {
+		if len(s.LabelFiles) == 0 && !mayRoute(p.proxies.routers[name].labels, labelsOf(s)) { // those files are not read
+			in.unrouted = append(in.unrouted, nameOf(name))
+		}
+	}
 
 	in.Services = unique(in.Services)
 	return in
+}
+
+// mayRoute reports whether the labels of a service may ask for a route. A rule counts although it is empty, as for lack of a variable.
+// traefik has the labels with the default rules.
+func mayRoute(traefik proxy.Settings, written map[string]string) bool {
+	for key := range written {
+		if strings.HasPrefix(strings.ToLower(key), "caddy") {
+			return true
+		}
+	}
+	for key := range traefik {
+		if strings.HasPrefix(key, "traefik.") && strings.HasSuffix(key, ".rule") {
+			return traefik["traefik.enable"] != "false"
+		}
+	}
+	return false
 }
 
 func (p *conversion) mayGiveLabels(path string) bool {

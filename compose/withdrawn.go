@@ -8,6 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/allow"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/site"
 )
 
@@ -35,6 +37,8 @@ func (w *withdrawal) withdraw(ctx context.Context, c Cluster) error {
 			w.withdrawRoutes(key)
 		case allow.Is(key):
 			allows = append(allows, key)
+		case key == config.Key(w.Namespace, key.Name) && !slices.Contains(w.dormant, key):
+			w.noteSuccessor(key)
 		}
 	}
 	if len(allows) == 0 {
@@ -54,6 +58,18 @@ func (w *withdrawal) withdraw(ctx context.Context, c Cluster) error {
 		}
 	}
 	return nil
+}
+
+// noteSuccessor reports a config whose files are now in a secret.
+func (w *withdrawal) noteSuccessor(key api.Key) {
+	mounted := nameOf(secret.MountedPrefix + key.Name)
+	for _, name := range []string{mounted, archiveName(mounted), key.Name} {
+		if successor := secret.Key(w.Namespace, name); w.Objects[successor] != nil {
+			w.note("%s is replaced by %s; --prune deletes it", key, successor)
+			delete(w.staying, key)
+			return
+		}
+	}
 }
 
 func (w *withdrawal) remove(key api.Key) {
@@ -86,14 +102,18 @@ func (w *withdrawal) withdrawRoutes(key api.Key) {
 	}
 }
 
-// hasRead reports whether this apply knows the labels that a service had for a site. Without a recorded input, a service that the files
-// lack may be in another file.
+// hasRead reports whether this apply knows the labels that a service had for a site. It does for one whose profile is off, if they
+// are gone. Without a recorded input, a service that the files lack may be in another file.
 func (w *withdrawal) hasRead(key api.Key, service string) bool {
 	earlier, isRecorded := w.inputs[lineOf(key)]
+	isSpared := slices.Contains(w.spared, api.Key{Kind: "Deployment", Namespace: w.Namespace, Name: service})
+	isKnown := slices.Contains(w.input.unrouted, service) && !isSpared
 	for name := range w.Services {
-		if nameOf(name) == service {
-			return !isRecorded || w.input.coversLabels(earlier)
-		}
+		isKnown = isKnown || nameOf(name) == service
+	}
+
+	if isKnown {
+		return !isRecorded || w.input.coversLabels(earlier)
 	}
 	return !slices.Contains(w.input.Services, service) && isRecorded && w.input.covers(earlier)
 }

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
 )
 
 // routed returns a service with a route for a rule.
@@ -70,6 +71,16 @@ func TestASiteFollowsTheFilesThatAnApplyReads(t *testing.T) {
 		"its profile is off": {
 			[]string{main, web + "," + other}, []string{main, routed("web", `Host("a.test")`, "profiles: [x]") + "," + other},
 			Options{}, kept, kept},
+		"its profile is off, and its labels are removed": {
+			[]string{main, web + "," + other}, []string{main, "web: {image: a, profiles: [x]}," + other}, Options{}, deleted, deleted},
+		"its profile is off, and the labels' file is omitted": {
+			[]string{main, bare + "," + other, "live.yaml", web}, []string{main, "web: {image: a, profiles: [x]}," + other},
+			Options{}, kept, deleted},
+		"its profile is off, and its rule lacks a variable": {
+			[]string{main, web + "," + other}, []string{main, routed("web", "${RULE:-}", "profiles: [x]") + "," + other}, Options{}, kept, kept},
+		"its profile is off, and its labels are in a file": {
+			[]string{main, web + "," + other}, []string{main, "web: {image: a, profiles: [x], label_file: web.labels}," + other},
+			Options{}, kept, kept},
 	} {
 		for i, want := range []string{c.want, c.unrecorded} {
 			cluster := byKind{}
@@ -84,6 +95,17 @@ func TestASiteFollowsTheFilesThatAnApplyReads(t *testing.T) {
 				t.Errorf("%s, case %d: the second apply deleted %s", name, i, again)
 			}
 		}
+	}
+}
+
+func TestAConfigWhoseFileHasMovedIntoASecretIsNotSaidToHaveLeft(t *testing.T) {
+	old := config.Key("p", "my-cnf")
+	p := &Project{Namespace: "p", Objects: map[api.Key]api.Fields{secret.Key("p", "compose-my-cnf"): {}}}
+	if _, _, err := p.settle(t.Context(), byKind{old: {}}, []string{lineOf(old)}, inputs{}, false); err != nil {
+		t.Fatal(err)
+	}
+	if want := "[config/p/my-cnf is replaced by secret/p/compose-my-cnf; --prune deletes it]"; fmt.Sprint(p.Notes) != want {
+		t.Errorf("the notes are %v, want %s", p.Notes, want)
 	}
 }
 
