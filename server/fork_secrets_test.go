@@ -45,6 +45,27 @@ func TestAForkGetsNoSecretOfItsLeftOutParts(t *testing.T) {
 	hasValues("app", "db", "spare")
 }
 
+func TestADeployGivesAForkNoSecretOfItsLeftOutParts(t *testing.T) {
+	m := newMachine(t)
+	files := func(namespace string) []string {
+		return []string{
+			object("Secret "+namespace+"/hook", "values: {url: 'https://hooks.example/made-up-1'}"),
+			object("Secret "+namespace+"/app", "values: {db: made-up-2, hook: 'https://hooks.example/made-up-3', spare: made-up-4}"),
+			workload("Deployment "+namespace+"/db", "env: {A: '${secret/app:db}'}"),
+			object("Alert "+namespace+"/ops", "webhook: '${secret/hook:url}'"),
+			object("Alert "+namespace+"/team", "webhook: '${secret/app:hook}'"),
+		}
+	}
+	m.admin.apply(files("shop")...)
+	m.admin.fork(forkOfShop())
+	m.admin.apply(files("shop-pr-1")...)
+
+	got := m.fieldsOf("secret/shop-pr-1/app").Keys("spec.values")
+	if hook := m.fieldsOf("secret/shop-pr-1/hook"); hook != nil || !slices.Equal(got, []string{"db", "spare"}) {
+		t.Errorf("the fork has the values %q, and the secret hook with %v", got, hook)
+	}
+}
+
 func TestOnlyReadersOfTheSourcesSecretsUseAFork(t *testing.T) {
 	m := newMachine(t)
 	m.admin.apply(object("Secret shop/db", "values: {a: b}"))

@@ -68,6 +68,7 @@ func Edits(c *peer.Core, edits []peer.Edit) (r Result, fault *api.Error) {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(forks)) {
+		r.Edits = forks[name].withoutUnusedValues(edits, r.Edits)
 		r.Edits, r.Notes = forks[name].WithNeeded(r.Edits), append(r.Notes, forks[name].Notes...)
 		r.extend(forks[name].Fork, cluster.Now())
 		if fault := r.endIfEmpty(c, name); fault != nil {
