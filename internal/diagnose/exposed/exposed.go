@@ -18,6 +18,7 @@ const minContained = 8
 type text struct {
 	object      api.Key
 	name, value string
+	isVariable  bool
 }
 
 // credentials returns those of a text. A reference to a secret or a config is none.
@@ -35,10 +36,37 @@ func (t text) contains(credential string) bool {
 type namespace struct {
 	// history has all that its specs and configs have ever had. current has those of today, and the values of its secrets.
 	history, current []text
+	// converted lists the configs that came from Compose files, and mounted the sources that its specs name today.
+	converted, mounted []api.Key
+}
+
+// isOrphan reports whether a text is of a config that Compose files have left behind.
+func (n namespace) isOrphan(t text) bool {
+	return slices.Contains(n.converted, t.object) && !slices.Contains(n.mounted, t.object)
+}
+
+// nameOf returns the name under which a person knows the credentials of a text. That is the variable's, also for a command.
+func (n namespace) nameOf(t text) string {
+	if t.isVariable {
+		return t.name
+	}
+
+	var names []string
+	for _, v := range slices.Concat(n.current, n.history) {
+		value := strings.TrimSpace(v.value)
+		if v.isVariable && slices.Contains(v.credentials(), value) && (t.contains(value) || slices.Contains(t.credentials(), value)) {
+			names = append(names, v.name)
+		}
+	}
+	if len(names) == 0 {
+		return t.name
+	}
+	return slices.Min(names) + " in " + t.name
 }
 
 // findings returns one finding for each object whose history shows a credential that is still in use.
 func (n namespace) findings() (list []finding.Finding) {
+	n.current = slices.DeleteFunc(slices.Clone(n.current), n.isOrphan)
 	inUse := map[string]bool{}
 	for _, t := range n.current {
 		for _, credential := range t.credentials() {
@@ -53,7 +81,7 @@ func (n namespace) findings() (list []finding.Finding) {
 	names, used := map[api.Key][]string{}, slices.Collect(maps.Keys(inUse))
 	for _, t := range n.history {
 		if slices.ContainsFunc(t.credentials(), isUsed) || slices.ContainsFunc(used, t.contains) {
-			names[t.object] = append(names[t.object], t.name)
+			names[t.object] = append(names[t.object], n.nameOf(t))
 		}
 	}
 
@@ -61,7 +89,7 @@ func (n namespace) findings() (list []finding.Finding) {
 		slices.Sort(names[key])
 		list = append(list, finding.Finding{
 			Object: key, Code: finding.CredentialExposed, Severity: finding.Warning, Details: finding.Details{Advice: true},
-			Sentence: fmt.Sprintf("its history shows every viewer the credentials in %s, which are still in use",
+			Sentence: fmt.Sprintf("its history shows every viewer credentials that are still in use: %s",
 				strings.Join(slices.Compact(names[key]), ", ")),
 			Remedy: finding.Remedy{Text: "Change them where they are valid, and deploy the new ones from .env or a secret."},
 		})

@@ -2,6 +2,7 @@ package exposed
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )
@@ -68,9 +70,18 @@ func (f Finder) add(n *namespace, key api.Key, o *crdt.Object) {
 	if secret.Is(key) {
 		for name, ref := range now.Map(secret.Values) {
 			value, _ := f.Value(key, ref)
-			n.current = append(n.current, filesIn(text{key, name, value})...)
+			n.current = append(n.current, filesIn(text{key, name, value, secret.IsVariables(key)})...)
 		}
 		return
+	}
+
+	n.mounted = append(n.mounted, pod.Sources(key.Namespace, now)...)
+	if isInventory(key) {
+		for line := range strings.FieldsSeq(now.String(config.InventoryObjects)) {
+			if name, isConfig := strings.CutPrefix(line, key.Kind+"/"); isConfig {
+				n.converted = append(n.converted, config.Key(key.Namespace, name))
+			}
+		}
 	}
 
 	n.current = append(n.current, textsOf(key, now)...)
@@ -85,27 +96,38 @@ func (f Finder) add(n *namespace, key api.Key, o *crdt.Object) {
 	}
 }
 
+func isInventory(key api.Key) bool { return key == config.Key(key.Namespace, config.Inventory) }
+
 // textsOf returns the variables, commands, headers and files in some fields of an object.
 func textsOf(key api.Key, f api.Fields) (list []text) {
+	if isInventory(key) {
+		var variables map[string]string
+		_ = json.Unmarshal([]byte(f.String(config.InventoryVariables)), &variables) // a change may leave them as they are
+		for name, value := range variables {
+			list = append(list, text{key, name, value, true})
+		}
+		return list
+	}
+
 	for name, value := range config.Entries(f) {
-		list = append(list, filesIn(text{key, name, value})...)
+		list = append(list, filesIn(text{key, name, value, false})...)
 	}
 
 	for _, container := range f.Keys("spec.containers") {
 		at := api.Child("spec.containers", container)
 		for name, value := range f.Map(at + ".env") {
-			list = append(list, text{key, name, value})
+			list = append(list, text{key, name, value, true})
 		}
 		for path, raw := range f {
 			if api.Below(path, at) && strings.HasPrefix(raw, `["`) { // commands, also those of probes and hooks
-				list = append(list, text{key, path, strings.Join(f.Strings(path), " ")})
+				list = append(list, text{key, path, strings.Join(f.Strings(path), " "), false})
 			}
 		}
 	}
 
 	for path := range f {
 		if _, name, isHeader := strings.Cut(path, ".headers.request."); isHeader {
-			list = append(list, text{key, name, f.String(path)})
+			list = append(list, text{key, name, f.String(path), false})
 		}
 	}
 	return list
@@ -114,13 +136,14 @@ func textsOf(key api.Key, f api.Fields) (list []text) {
 // filesIn returns the files of a text that is an archive, or else the text. It leaves out large ones.
 func filesIn(t text) (list []text) {
 	files, _, err := config.Unpack(map[string]string{t.name: t.value})
-	if err != nil {
+	isArchive := err == nil
+	if !isArchive {
 		files = map[string]string{t.name: t.value}
 	}
 
 	for name, content := range files {
 		if len(content) <= maxSearched {
-			list = append(list, text{t.object, name, content})
+			list = append(list, text{t.object, name, content, t.isVariable && !isArchive})
 		}
 	}
 	return list
