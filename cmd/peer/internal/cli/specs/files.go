@@ -44,7 +44,9 @@ func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, 
 		return specs, applyEdits(specs), nil, err
 	}
 	specs, edits, err := projectEdits(ctx, c.Conn.Peer(), project, specs, s.prune)
-	remarks(c.Term, project)
+	if err == nil { // they describe a conversion that takes effect
+		remarks(c.Term, project)
+	}
 	return specs, edits, project, err
 }
 
@@ -274,10 +276,11 @@ func noteOf(flag string, specs []specFile) string {
 	return cmp.Or(flag, strings.Join(notes, "; "))
 }
 
-// located adds the places in the files to the problems that a peer reported.
+// located adds the places in the files to the problems of an invalid spec. The further lines of another error are no such problems,
+// and a quote of the file might show a password.
 func located(err error, specs []specFile) error {
 	said := (*api.Error)(nil)
-	if err = client.AsError(err); !errors.As(err, &said) || len(said.Problems) == 0 {
+	if err = client.AsError(err); !errors.As(err, &said) || said.Code != api.SpecInvalid {
 		return err
 	}
 	for _, s := range specs {
