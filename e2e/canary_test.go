@@ -165,8 +165,10 @@ func TestNoCanaryGetsOut(t *testing.T) {
 			says(t, raw, k.all()[name])
 		}
 	}
-	says(t, c.must(t, 1, "logs", "deployment/shop/bare", "--raw"),
-		"argument "+k.credentials["COMMAND_PASSWORD"], "probe "+k.credentials["PROBE_PASSWORD"], "hook "+k.credentials["HOOK_SECRET"])
+	bare := c.must(t, 1, "logs", "deployment/shop/bare", "--raw")
+	for place, name := range map[string]string{"argument": "COMMAND_PASSWORD", "probe": "PROBE_PASSWORD", "hook": "HOOK_SECRET"} {
+		says(t, bare, place+" "+k.credentials[name])
+	}
 	c.viewerSeesNoCredential(t, k)
 
 	values := slices.Collect(maps.Values(k.all()))
