@@ -26,6 +26,13 @@ func deriveWords(spec api.Fields) (d referringWords) {
 	return d
 }
 
+// TakesReferences reports whether the field at a path of a pod's spec may have references to configs and secrets.
+func TakesReferences(path string) bool {
+	return slices.ContainsFunc([]string{
+		"env.*", "command", "args", "probes.*.exec", "postStart.*.command", "postStart.*.env.*", "preStop.*.command", "preStop.*.env.*",
+	}, func(field string) bool { return api.Match("spec.containers.*."+field, path) })
+}
+
 // wordsOf returns the words with references in a container's command, arguments, probes and hooks, sorted. A variable of a hook is the
 // word NAME=value.
 func wordsOf(c containerView) []string {

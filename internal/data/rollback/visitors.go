@@ -25,15 +25,7 @@ func KeepVisitorsOut(c *peer.Core, undoing []peer.Edit, mode admit.Mode) (edits 
 		}
 	}
 
-	next := maps.Clone(now)
-	for _, e := range undoing {
-		if e.Kind == peer.EditApply {
-			next[e.Key] = e.Fields
-		} else if e.Deletes() {
-			delete(next, e.Key)
-		}
-	}
-
+	next := now.after(undoing)
 	for _, e := range undoing {
 		returning := lacking(e.Fields.Keys(secret.Values), now[e.Key].Keys(secret.Values))
 		if mode != admit.Exact && now[e.Key] != nil && len(returning) > 0 && next.hasUsersIn(e.Key) {
@@ -54,7 +46,7 @@ func KeepVisitorsOut(c *peer.Core, undoing []peer.Edit, mode admit.Mode) (edits 
 	return edits, notes
 }
 
-// specs holds the sites and secrets of a cluster.
+// specs holds some objects of a cluster.
 type specs map[api.Key]api.Fields
 
 // usersOf returns the users whom a site admits by a password, sorted.

@@ -181,17 +181,22 @@ func (p *Prepared) seal(ctx context.Context, s Secrets, e *peer.Edit, mode Mode)
 	}
 	p.Items = append(p.Items, items...)
 	if e.Kind == peer.EditApply && mode != Exact && secret.IsVariables(e.Key) {
-		p.noteVariables(e.Key, refs.Current, e.Fields)
+		p.noteVariables(*e, refs.Current)
 	}
 	return checkValues(e.Key, given, e.Fields)
 }
 
 // noteVariables names the variables of a Compose project that get another value. A client would have to reveal them all to know that.
-func (p *Prepared) noteVariables(key api.Key, old map[string]string, sealed api.Fields) {
-	for _, name := range sealed.Keys(secret.Values) {
-		ref := sealed.String(api.Child(secret.Values, name))
+func (p *Prepared) noteVariables(sealed peer.Edit, old map[string]string) {
+	change := "changes"
+	if sealed.Undo {
+		change = "is back at its earlier value"
+	}
+
+	for _, name := range sealed.Fields.Keys(secret.Values) {
+		ref := sealed.Fields.String(api.Child(secret.Values, name))
 		if old[name] != "" && old[name] != ref && secret.NamesCredential(name) {
-			p.Notes = append(p.Notes, fmt.Sprintf("%s: %s changes", key, name))
+			p.Notes = append(p.Notes, fmt.Sprintf("%s: %s %s", sealed.Key, name, change))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/peer"
 )
 
 func TestOnlyTheVariablesThatChangeAreNamed(t *testing.T) {
@@ -15,9 +16,11 @@ func TestOnlyTheVariablesThatChangeAreNamed(t *testing.T) {
 		sealed[api.Child(secret.Values, name)] = api.Str(ref)
 	}
 
-	var p Prepared
-	p.noteVariables(secret.Key("shop", secret.Variables), old, sealed)
-	if want := []string{"secret/shop/variables: OTHER changes"}; !slices.Equal(p.Notes, want) {
-		t.Errorf("got %q, want %q", p.Notes, want)
+	for isUndo, want := range map[bool]string{false: "OTHER changes", true: "OTHER is back at its earlier value"} {
+		var p Prepared
+		p.noteVariables(peer.Edit{Key: secret.Key("shop", secret.Variables), Fields: sealed, Undo: isUndo}, old)
+		if want := []string{"secret/shop/variables: " + want}; !slices.Equal(p.Notes, want) {
+			t.Errorf("got %q, want %q", p.Notes, want)
+		}
 	}
 }

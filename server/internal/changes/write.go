@@ -43,9 +43,13 @@ type Writer struct {
 	Warn func(lifecycle.Edited) []string
 }
 
-// Write settles the removals of a change set, confines it if it is for a fork, and takes it through the stages of write. If one fails,
-// nothing is written, and the snapshots are discarded.
+// Write settles the credentials and the removals of a change set, confines it if it is for a fork, and takes it through the stages of
+// write. If one fails, nothing is written, and the snapshots are discarded.
 func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error) {
+	set, credentials, err := w.settleCredentials(ctx, set)
+	if err != nil {
+		return nil, err
+	}
 	set, kept, err := w.settleRemovals(ctx, set)
 	if err != nil {
 		return nil, err
@@ -56,7 +60,7 @@ func (w Writer) Write(ctx context.Context, set Set) (*apiv1.ApplyResponse, error
 	}
 
 	unerased := w.eraseVolumes(ctx, out.GetOutcomes())
-	out.Warnings = slices.Concat(out.Warnings, kept, unerased)
+	out.Warnings = slices.Concat(out.Warnings, credentials, kept, unerased)
 	return out, nil
 }
 

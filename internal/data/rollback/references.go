@@ -1,0 +1,164 @@
+package rollback
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/peer"
+)
+
+// This file finds the credentials in the variables and commands of an earlier spec.
+
+var secretReference = lazy.Regexp(`\$\{secret/([^:}]+):([^}]+)\}`)
+
+// text is a variable or a command of a container.
+type text struct {
+	// name is that of the variable, which is one word. It is empty for a command.
+	name  string
+	words []string
+}
+
+func textAt(f api.Fields, path string) text {
+	if _, name, isVariable := strings.Cut(path, ".env."); isVariable {
+		return text{name, []string{f.String(path)}}
+	}
+	return text{words: f.Strings(path)}
+}
+
+func (t text) field() string {
+	if t.name != "" {
+		return api.Str(t.words[0])
+	}
+	return api.List(t.words...)
+}
+
+// credentials returns those that the text shows.
+func (t text) credentials() []string {
+	options := strings.ReplaceAll(strings.Join(t.words, " "), " --", "\n--") // each is a setting
+	found := secretname.Credentials(t.name, options)
+	return slices.DeleteFunc(found, func(credential string) bool { return strings.Contains(credential, "${") })
+}
+
+// namedBy returns the value for a match of secretReference, and whether that may be a credential.
+func namedBy(namespace string, match []string) (valueName, bool) {
+	v := valueName{secret.Key(namespace, match[1]), match[2]}
+	return v, !secret.IsVariables(v.secret) || secret.NamesCredential(v.name)
+}
+
+// referByPlace gives an edit the references that today's spec has in the place of its changed credentials, which it returns.
+func (k Credentials) referByPlace(e peer.Edit, known []clearText) (replaced []clearText) {
+	for _, path := range e.Fields.Paths() {
+		if !pod.TakesReferences(path) || !secretReference().MatchString(k.now[e.Key][path]) {
+			continue
+		}
+
+		old, now := textAt(e.Fields, path), textAt(k.now[e.Key], path)
+		shown, next := old.credentials(), text{old.name, slices.Clone(old.words)}
+		isChanged := func(c clearText) bool {
+			isPart := func(credential string) bool { return strings.Contains(c.text, credential) }
+			isCredential := slices.Contains(known, c) || secretname.IsCredential(c.name, c.text) || slices.ContainsFunc(shown, isPart)
+			return isCredential && k.hasChanged(c.valueName, c.text)
+		}
+
+		for i := range old.words {
+			for j, word := range now.words {
+				isSamePlace := (i == 0 && j == 0) || (i > 0 && j > 0 && next.words[i-1] == now.words[j-1])
+				if !isSamePlace && secretReference().ReplaceAllString(word, "") == "" { // a bare reference fits any word
+					continue
+				}
+				var found []clearText
+				next.words[i], found = referLike(e.Key.Namespace, next.words[i], word, isChanged)
+				replaced = append(replaced, found...)
+			}
+		}
+		if !slices.Equal(next.words, old.words) {
+			e.Fields[path] = next.field()
+		}
+	}
+	return replaced
+}
+
+// referLike returns a word with those references of a model that stand for its changed credentials, if the rest of both is equal.
+func referLike(namespace, word, model string, isChanged func(clearText) bool) (_ string, replaced []clearText) {
+	literals := secretReference().Split(model, -1)
+	var quoted []string
+	for _, literal := range literals {
+		quoted = append(quoted, regexp.QuoteMeta(literal))
+	}
+	pattern, err := regexp.Compile(`(?s)^` + strings.Join(quoted, "(.*)") + `$`)
+	if err != nil || !pattern.MatchString(word) {
+		return word, nil
+	}
+
+	parts, out := pattern.FindStringSubmatch(word)[1:], literals[0]
+	for i, match := range secretReference().FindAllStringSubmatch(model, -1) {
+		v, mayBeCredential := namedBy(namespace, match)
+		part := parts[i]
+		if c := (clearText{v, part}); mayBeCredential && part != "" && !strings.Contains(part, "${") && isChanged(c) {
+			part, replaced = v.reference(), append(replaced, c)
+		}
+		out += part + literals[i+1]
+	}
+	return out, replaced
+}
+
+// referByValue replaces some credentials wherever an edit has them, and leaves out the labels with one. isStuck says that another field
+// has one, which can't take a reference.
+func referByValue(e peer.Edit, known []clearText) (replaced []clearText, isStuck bool) {
+	for _, path := range e.Fields.Paths() {
+		for _, c := range known {
+			if c.secret.Namespace != e.Key.Namespace || !c.isIn(secretReference().ReplaceAllString(e.Fields[path], " ")) {
+				continue
+			}
+
+			switch {
+			case pod.TakesReferences(path):
+				e.Fields[path] = strings.ReplaceAll(e.Fields[path], unquoted(c.text), c.reference())
+			case api.Below(path, "spec.labels"):
+				delete(e.Fields, path)
+			default:
+				isStuck = true
+			}
+			replaced = append(replaced, c)
+		}
+	}
+	return replaced, isStuck
+}
+
+// losesReference reports whether an edit still shows a credential in a text that today refers to other ones instead. That happens if
+// a script has changed together with its password.
+func (k Credentials) losesReference(e peer.Edit) bool {
+	for path, field := range e.Fields {
+		today := k.now[e.Key][path]
+		if !pod.TakesReferences(path) {
+			continue
+		}
+
+		var lost []valueName
+		for _, match := range secretReference().FindAllStringSubmatch(today, -1) {
+			if v, mayBeCredential := namedBy(e.Key.Namespace, match); mayBeCredential && !strings.Contains(field, match[0]) {
+				lost = append(lost, v)
+			}
+		}
+		if len(lost) == 0 {
+			continue
+		}
+
+		for _, credential := range textAt(e.Fields, path).credentials() {
+			isCurrent := func(v valueName) bool {
+				current, _ := k.current(v)
+				return current == "" || strings.Contains(current, credential)
+			}
+			if !strings.Contains(today, unquoted(credential)) && !slices.ContainsFunc(lost, isCurrent) {
+				return true
+			}
+		}
+	}
+	return false
+}
