@@ -52,6 +52,7 @@ func (s *service) build(image string) {
 		for i, value := range values {
 			values[i] = s.vars.reveal(value) // no spec gets it
 		}
+		s.noteBuiltInSecrets(values)
 		for _, value := range s.checkPlain("build", values...) {
 			if value != "" {
 				b.Flags = append(b.Flags, "--"+name+"="+value)
@@ -171,4 +172,14 @@ func sameImage(a, b string) bool {
 		return name
 	}
 	return a == b || full(a) == full(b)
+}
+
+// noteBuiltInSecrets reports the project's credentials in the options of a build.
+func (s *service) noteBuiltInSecrets(options []string) {
+	text := strings.Join(options, " ")
+	for name, value := range s.vars.secrets {
+		if len(value) >= minRecognized && strings.Contains(text, value) {
+			s.note("%s.build contains the value of %s, which the image may keep in clear text", s.path, name)
+		}
+	}
 }

@@ -72,8 +72,10 @@ configs: {tls: {file: ./tls.key}, c: {environment: DB_PASSWORD}`, Options{Enviro
 			}
 		}
 	}
-	if notes := strings.Join(p.Notes, "\n"); !strings.Contains(notes, "leads to /etc/passwd") || !strings.Contains(notes, "labels.db contains") || !strings.Contains(notes, "add :ro") {
-		t.Error(notes)
+	for _, want := range []string{"leads to /etc/passwd", "gets no label db", "add :ro"} {
+		if !strings.Contains(strings.Join(p.Notes, "\n"), want) {
+			t.Errorf("the notes are %q, want %q", p.Notes, want)
+		}
 	}
 }
 
@@ -84,7 +86,7 @@ func TestRefusals(t *testing.T) {
 		`a: {image: a, volumes: ["./x/y:/a", "./x-y:/b"]}`:               `would both become volume/p/x-y`,
 		`a: {image: a, volumes: ['C:\data:/data']}`:                      `a path of Windows`,
 		`a: {build: "--volume=/://host"}`:                                `neither a directory nor a URL`,
-		`a: {image: a, labels: {x: "${PASSWORD}"}}`:                      `services.a.labels.x: PASSWORD is not set`,
+		`a: {image: a, labels: {caddy: "${PASSWORD}"}}`:                  `services.a.labels.caddy: PASSWORD is not set`,
 		`a: {image: "${IMAGE:?choose one}"}`:                             `choose one`,
 		`a: {image: "a:${TAG}"}`:                                         `TAG is not set`,
 		`a: {image: a, prots: []}`:                                       `services.a.prots is not a setting`,

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/spec/envfile"
 )
 
 // A credential is stored like any other value. But it stays through a rollback, and through an apply that lacks it.
@@ -61,11 +62,32 @@ func (v *variables) isUsedAsCredential(project *types.Project, name, text string
 		if !isSelected {
 			s = project.DisabledServices[at.service]
 		}
-		if slices.Contains(o.Uses, name) && isSecretPart(text, at.name, value(s.Environment[at.name])) {
+		whole := value(s.Environment[at.name])
+		if slices.Contains(o.Uses, name) && (isSecretPart(text, at.name, whole) || standsForCredential(at.name, o.outline, name, text)) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(v.commands, func(outline string) bool { return standsForCredential("", outline, name, text) })
+}
+
+// standsForCredential reports whether a variable has the place of a credential in the outline of a named text, as after --requirepass.
+func standsForCredential(name, outline, variable, value string) bool {
+	const mark = "the~variable"
+	if !strings.Contains(outline, envfile.Hole+variable+envfile.Hole) || !secretname.IsCredential("password", value) {
+		return false
+	}
+
+	parts := strings.Split(outline, envfile.Hole)
+	for i := 1; i < len(parts); i += 2 {
+		if parts[i] == variable {
+			parts[i] = mark
+		}
+	}
+	text := strings.Join(parts, "")
+	if text != mark {
+		name = "" // a name such as AUTH says nothing about each part
+	}
+	return slices.Contains(secretname.Credentials(name, text), mark)
 }
 
 // isSecretPart reports whether a part of a named value is the password of a URL. If the name is that of a secret, any place counts.

@@ -24,7 +24,12 @@ func (s *service) environment() {
 // earlier password.
 func (s *service) sealEntry(at entry, text string) string {
 	o, whole := s.vars.origins[at], referenceTo(at.whole())
-	if s.deployedValue(s.in, at.name) == whole && text != whole {
+	deployed := s.deployedValue(s.in, at.name)
+	if o.escapes && strings.Contains(deployed, reference.FindString(o.outline)) { // the program may rely on the value
+		o.escapes = false
+	}
+
+	if deployed == whole && text != whole {
 		revealed := s.vars.reveal(text)
 		if !anyReference().MatchString(revealed) && (isNamedCredential(at.name, revealed) || s.hasCredential(revealed, o.Uses)) {
 			s.store(at.whole(), revealed)
@@ -56,23 +61,12 @@ func (p *conversion) noteChangedEnvironments() {
 	}
 }
 
-// checkPlain refuses the references in the words of a setting that no container gets, and notes their secrets.
+// checkPlain refuses the references in the words of a setting that no container gets.
 func (s *service) checkPlain(field string, words ...string) []string {
 	if m := reference.FindStringSubmatch(strings.Join(words, " ")); m != nil {
 		s.refuse(field, "%s is not set, and only the variables and commands of a container can refer to secret/%s; set it in .env",
 			m[1], secret.Variables)
 		return nil
 	}
-	s.noteSecrets(field, words...)
 	return words
-}
-
-// noteSecrets reports the project's credentials in the words of a setting.
-func (s *service) noteSecrets(field string, words ...string) {
-	text := strings.Join(words, " ")
-	for name, value := range s.vars.secrets {
-		if len(value) >= minRecognized && strings.Contains(text, value) {
-			s.note("%s.%s contains the value of %s, which the history keeps in clear text", s.path, field, name)
-		}
-	}
 }

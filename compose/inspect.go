@@ -105,6 +105,7 @@ func (c *inspection) walk(file, path string, n *yaml.Node, depth int) error {
 		return fmt.Errorf("%s:%d: the value doesn't fit its tag; text that begins with ! needs quotes around it", file, n.Line)
 	case n.Kind == yaml.ScalarNode:
 		c.checkNotation(file, path, n)
+		c.scalars = append(c.scalars, scalar{path, n.Value})
 	}
 
 	for i, child := range n.Content {

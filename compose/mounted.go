@@ -5,11 +5,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )
@@ -55,7 +58,7 @@ func (h holder) fields(f files) api.Fields {
 // mountFiles stores files, and makes them the source of a mount. key is a secret for credentials, which stay in a rollback, and else
 // a config. It returns the key of the object that has them.
 func (s *service) mountFiles(at string, key api.Key, origin string, f files) api.Key {
-	if f.private {
+	if f.private || (f.areCredentials(key.Name) && !secret.Is(key) && !s.isDeployed(holderOf(key, f), f)) {
 		key = secret.Key(s.Namespace, key.Name)
 	}
 	content, attributes := fmt.Sprintf("%s%q", s.out[filesLabel], f.content), config.FormatAttributes(f.unusual())
@@ -88,6 +91,20 @@ func (s *service) mountFiles(at string, key api.Key, origin string, f files) api
 		s.set(at+"executable", api.List(f.executable...))
 	}
 	return h.key
+}
+
+// areCredentials reports whether each file as a whole is a credential, by its name or its content. source names the mount's source.
+func (f files) areCredentials(source string) bool {
+	for name, content := range f.content {
+		found := secretname.Credentials(path.Base(name), content)
+		if f.single != "" {
+			found = append(found, secretname.Credentials(source, content)...)
+		}
+		if !slices.Contains(found, strings.TrimSpace(content)) {
+			return false
+		}
+	}
+	return len(f.content) > 0
 }
 
 // isDeployed reports whether a holder exists with these files, as 0.4.0 has stored them. They stay there until they change, since another

@@ -25,7 +25,12 @@ type origin struct {
 	values  map[string]string
 	// isOpaque means that the text comes from outside the Compose files, and has no outline.
 	isOpaque bool
+	// escapes means that the file has written a reference to the project's secret as text, with $$.
+	escapes bool
 }
+
+// needsSealing reports whether a word may differ in a spec.
+func (o origin) needsSealing() bool { return o.escapes || !o.isLiteral() }
 
 func (o origin) isLiteral() bool { return !o.isOpaque && !strings.Contains(o.outline, envfile.Hole) }
 
@@ -63,7 +68,7 @@ func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tre
 		return v.mark(text, v.last), nil
 	}
 	word := func(word string) (any, error) {
-		if v.last.isLiteral() || slices.Contains([]string{"CMD", "CMD-SHELL", "NONE"}, word) { // the loader checks these
+		if !v.last.needsSealing() || slices.Contains([]string{"CMD", "CMD-SHELL", "NONE"}, word) { // the loader checks these
 			return word, nil
 		}
 		return v.mark(word, v.last), nil
@@ -90,7 +95,7 @@ func (v *variables) mark(text string, o origin) string {
 // markLine splits a command that is written as one line, and marks its words. As in Docker, a variable may give several.
 func (v *variables) markLine(line string) (any, error) {
 	o := v.last
-	if o.isLiteral() {
+	if !o.needsSealing() {
 		return line, nil
 	}
 
@@ -111,7 +116,8 @@ func (v *variables) markLine(line string) (any, error) {
 		if at < 0 {
 			marked = append(marked, v.mark(word, origin{Origin: o.Origin, isOpaque: true}))
 		} else {
-			marked = append(marked, v.mark(o.fill(outlines[at]), origin{Origin: o.Origin, outline: outlines[at], values: o.values}))
+			own := origin{Origin: o.Origin, outline: outlines[at], values: o.values, escapes: reference.MatchString(outlines[at])}
+			marked = append(marked, v.mark(o.fill(own.outline), own))
 		}
 	}
 	return marked, nil
@@ -155,11 +161,13 @@ func (v *variables) takeMarks(project *types.Project) {
 }
 
 func (v *variables) unmarkWords(service, setting string, words []string) {
+	outlines := slices.Clone(words)
 	for i, word := range words {
 		if text, o, isMarked := v.unmark(word); isMarked {
-			words[i], v.words[wordAt(service, setting, i)] = text, o
+			words[i], v.words[wordAt(service, setting, i)], outlines[i] = text, o, o.outline
 		}
 	}
+	v.commands = append(v.commands, strings.ReplaceAll(strings.Join(outlines, " "), " --", "\n--"))
 }
 
 func (v *variables) unmarkEnvironment(env types.MappingWithEquals) map[string]origin {

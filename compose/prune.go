@@ -35,8 +35,8 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 // service that has joined the pod of another, or has changed between job and deployment, a site whose labels are left out,
 // and the sites and Allows that have left the files which it has read.
 // Images that were not built stay as deployed, and volumes keep their settings.
-// It fails if sites depend on a PROXY_PROJECT that is not set, if a site would bypass a guard in another project's labels, or if it
-// would serve a route for HTTPS in clear.
+// It fails if sites depend on a PROXY_PROJECT that is not set, if a site would bypass a guard in another project's labels, if it
+// would serve a route for HTTPS in clear, or if a spec would show a credential.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -49,6 +49,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
 	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c)); err != nil {
+		return nil, err
+	}
+	if err := p.refuseShownCredentials(ctx, c); err != nil {
 		return nil, err
 	}
 	guards, err := p.trackGuards(ctx, c)

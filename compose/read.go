@@ -69,6 +69,8 @@ type Project struct {
 	labelled map[api.Key][]string
 	// guards lists the paths for which their labels may refuse visitors.
 	guards []hostGuard
+	// shownCredentials lists the fields that would show a credential from outside the files.
+	shownCredentials []shownCredential
 	// httpsRoutes lists the routes that need a certificate.
 	httpsRoutes []httpsRoute
 	// optional lists the routes that give way instead of failing an apply. fallback holds the sites without them; it is nil if there
@@ -193,6 +195,7 @@ type conversion struct {
 	loopback  []int // the ports at 127.0.0.1
 	separated bool  // see isSeparated
 	lines     settingLines
+	scalars   []scalar // of all files; a key has no path
 	errs      []error
 	building  bool
 	// namesItself means that proxyVariable lists this project, too.
@@ -245,6 +248,7 @@ func (p *conversion) convert(without []string) error {
 		}
 	}
 	p.awaiting = awaitingIn(p.source.AllServices()) // first, so that a service that is not selected changes none that it waits for
+	p.revealLabels()
 	p.proxies = readProxies(p)
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
@@ -262,12 +266,12 @@ func (p *conversion) convert(without []string) error {
 	p.httpsRoutes = findHTTPSRoutes(p)
 	p.unknownProxy = findUnknownProxy(p)
 	omitProxyAliases(p)
-	noteSharedSecrets(p)
 	noteSecretHeaders(p)
 	p.joinGuests()
 	p.overlapOnVolumes()
 	p.describeServices()
 	p.tieAdopted()
+	p.findShownCredentials()
 	p.storeVariants()
 	p.remember()
 	p.settleReferences()

@@ -27,6 +27,9 @@ var (
 // seal returns a text as a spec may show it. at names the setting that has it.
 func (p *conversion) seal(at entry, text string, o origin) string {
 	switch {
+	case o.escapes && !o.isOpaque && o.fill(o.outline) == text && !strings.Contains(o.outline, "$${"):
+		o.escapes, o.outline = false, p.escape(o.outline)
+		return p.seal(at, o.fill(o.outline), o)
 	case o.isLiteral() && isPassword(at.name, text):
 		return p.sealWhole(at, text, nil)
 	case o.isLiteral():
@@ -44,6 +47,12 @@ func (p *conversion) seal(at entry, text string, o origin) string {
 		return p.sealPieces(at, sealed, nil)
 	}
 	return sealed
+}
+
+// escape keeps the references to the project's secret that a Compose file has written with $$ from being replaced.
+func (p *conversion) escape(outline string) string {
+	p.store(dollar, "$")
+	return reference.ReplaceAllStringFunc(outline, func(ref string) string { return referenceTo(dollar) + ref[1:] })
 }
 
 // join joins literals and references.

@@ -88,7 +88,7 @@ func TestAVariableThatTheRoutesMayNeedFromTheProxyMustBeSet(t *testing.T) {
 	}
 }
 
-func TestASecretOfTheProxyInASiteIsReported(t *testing.T) {
+func TestASecretOfTheProxyInASiteIsRefused(t *testing.T) {
 	const uses = "traefik.http.routers.a.middlewares: m"
 	caddy := behindCaddy(caddyRoute+`caddy.header.A: "{$$API_TOKEN}"`, "")
 	caddy["edge/compose.yaml"] = strings.Replace(caddy["edge/compose.yaml"], "MAIL:", "API_TOKEN: another-long-token, MAIL:", 1)
@@ -98,9 +98,9 @@ func TestASecretOfTheProxyInASiteIsReported(t *testing.T) {
 		"query":  behindTraefik(uses, `"`+middlewares+`m.forwardauth.address=http://sso/?t=${API_TOKEN}"`, ""),
 		"Caddy":  caddy,
 	} {
-		notes := fmt.Sprint(mustReadShared(t, with(files, "edge/.env", "API_TOKEN=a-very-long-token")).Notes)
-		if !strings.Contains(notes, "API_TOKEN of project edge, which the history keeps") {
-			t.Errorf("%s: the notes are %s, want one about the token", name, notes)
+		err := mustReadShared(t, with(files, "edge/.env", "API_TOKEN=a-very-long-token")).refuseShownCredentials(t.Context(), cluster{})
+		if !strings.Contains(fmt.Sprint(err), "API_TOKEN of the project edge, in spec.") {
+			t.Errorf("%s: got %v, want a refusal for the token", name, err)
 		}
 	}
 }

@@ -5,13 +5,16 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/kinds/site"
 )
 
 // credentialHeader matches the names of headers with credentials that [confidential] does not know.
 var credentialHeader = lazy.Regexp(`(?i)(^|-)(auth|authorization|cookie)$`)
+
+func isCredentialHeader(name string) bool {
+	return credentialHeader().MatchString(name) || confidential(strings.ReplaceAll(name, "-", "_"))
+}
 
 // refuseMissingSecrets refuses a project whose routes need a secret that a shared project lacks. It must not run on trial, where a
 // refusal only leaves the route out, and so deletes its site.
@@ -63,40 +66,16 @@ func (r *routers) settingsInUse(all *proxies) (texts []string) {
 	return texts
 }
 
-// noteSharedSecrets reports the secrets of shared projects that the sites contain.
-func noteSharedSecrets(p *conversion) {
-	for _, other := range p.shared {
-		for name, value := range other.vars.secrets {
-			for _, key := range p.sitesWith(value) {
-				p.note("%s contains the value of %s of project %s, which the history keeps in clear text", key, name, other.source.Name)
-			}
-		}
-	}
-}
-
 // noteSecretHeaders reports the headers whose names suggest a secret, and that a site adds to requests.
 func noteSecretHeaders(p *conversion) {
 	for key := range p.labelled {
 		f := p.Objects[key]
 		for _, r := range site.Routes(f) {
 			for name, value := range f.Map(r.At + ".headers.request") {
-				if value != "" && (credentialHeader().MatchString(name) || confidential(strings.ReplaceAll(name, "-", "_"))) {
+				if value != "" && isCredentialHeader(name) {
 					p.note("%s contains the value of the header %s, which the history keeps in clear text", key, name)
 				}
 			}
 		}
 	}
-}
-
-// sitesWith returns the sites that contain a secret. A short one may mean something else, and is never found.
-func (p *conversion) sitesWith(secret string) []api.Key {
-	if len(secret) < minRecognized {
-		return nil
-	}
-
-	quoted := api.Str(secret)
-	contains := func(field string) bool { return strings.Contains(field, quoted[1:len(quoted)-1]) }
-	return slices.DeleteFunc(slices.Collect(maps.Keys(p.labelled)), func(key api.Key) bool {
-		return !slices.ContainsFunc(slices.Collect(maps.Values(p.Objects[key])), contains)
-	})
 }

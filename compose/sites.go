@@ -40,13 +40,14 @@ func (s *service) labels() {
 	}
 
 	for key, value := range all {
-		s.checkPlain("labels."+key, value)
+		if strings.HasPrefix(key, "traefik.") || strings.HasPrefix(key, "caddy") {
+			s.checkPlain("labels."+key, value)
+		}
 	}
 	maps.DeleteFunc(all, isOfCaddyBlock) // those of own.labels have their imports and variables replaced
 	for key, value := range own.labels {
 		if isOfCaddyBlock(key, value) {
 			all[key] = value
-			s.noteSecrets("labels."+key, value)
 		}
 	}
 

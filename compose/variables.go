@@ -65,6 +65,8 @@ type variables struct {
 	marked []origin
 	// origins describes the values in the services' environments, and words the other texts that their containers get.
 	origins, words map[entry]origin
+	// commands has the outlines of the services' commands, with a line for each option.
+	commands []string
 
 	// marksSecrets gives a reference to every confidential variable without a value, so that its uses can be found.
 	marksSecrets bool
@@ -141,6 +143,7 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 	}
 
 	v.last.Pattern, v.last.outline, v.last.values = v.pattern(text, values), outlineOf(text, values), values
+	v.last.escapes = reference.MatchString(v.last.outline)
 	if source := absoluteSource(out, v.home); source != "" && !strings.Contains(text, "PWD") {
 		v.absolute[source] = true
 	}
