@@ -81,6 +81,10 @@ func TestOnlyListenersOnAllOfIPv4AreRelayed(t *testing.T) {
 			}
 		}
 	})
+	t.Run("a visitor gets the answer of an unconnected UDP socket", func(t *testing.T) {
+		linuxtest.Check(t, SeparateVisitors(path, true))
+		linuxtest.Check(t, linux.Within(fd, func() error { return echoFrom(t, "64:ff9b:1::9") }))
+	})
 	t.Run("a client uses its port again", func(t *testing.T) {
 		linuxtest.Check(t, linux.Within(fd, func() error { return reusePort(t) }))
 	})
@@ -109,6 +113,31 @@ func askFrom(fd int, from string) (seen string, _ error) {
 		return err
 	})
 	return seen, err
+}
+
+// echoFrom has a client with an address exchange a datagram with a program that listens on 0.0.0.0.
+func echoFrom(t *testing.T, from string) error {
+	program, err := net.ListenPacket("udp4", "0.0.0.0:86")
+	if err != nil {
+		return err
+	}
+	t.Cleanup(func() { program.Close() })
+	go func() {
+		data := make([]byte, 16)
+		if n, client, err := program.ReadFrom(data); err == nil {
+			_, _ = program.WriteTo(data[:n], client) // the client notices a failure
+		}
+	}()
+
+	c, err := net.DialUDP("udp", &net.UDPAddr{IP: net.ParseIP(from)}, &net.UDPAddr{IP: net.ParseIP("fd00::1"), Port: 86})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(20 * time.Second))
+	fmt.Fprint(c, "hello")
+	_, err = c.Read(make([]byte, 16))
+	return err
 }
 
 // reusePort connects several times from one port to a program that closes first, so the relay's socket stays in TIME-WAIT.

@@ -17,6 +17,7 @@ import (
 func SeparateVisitors(path string, separate bool) error {
 	return linux.In(path, func() error {
 		route := localRoute(netstack.VisitorIPv4)
+		route.Src = netstack.SelfIPv4.AsSlice() // an unconnected UDP socket must answer from the address that the relay has asked
 		var err error
 		if separate {
 			err = netlink.RouteReplace(route)
