@@ -18,7 +18,7 @@ import (
 const maxTokenLife = 2 * 366 * 24 * time.Hour
 
 // Change validates a request, and checks that the caller may make it. It signs the change with this machine's key, in the name of the
-// author by, and adds it to the log. After a removal, it returns the names of the tokens that have ended or were taken over.
+// author by, and adds it to the log. It returns the names of the tokens that have ended or were taken over.
 func Change(
 	log *identity.Log, key ed25519.PrivateKey, caller access.Caller, by string, req *apiv1.ChangeUserRequest, now time.Time,
 ) (tokens []string, _ error) {
@@ -44,7 +44,7 @@ func Change(
 
 	change.By = strings.TrimPrefix(by, access.PersonAuthor)
 	var ofTokens []identity.UserChange
-	if change.Remove && old.Name != "" {
+	if (change.Remove || len(change.DropRoles) > 0) && old.Name != "" {
 		if ofTokens, err = settleTokens(users, caller, change, req.GetKeepTokens()); err != nil {
 			return nil, err
 		}
@@ -85,8 +85,8 @@ func changeOf(req *apiv1.ChangeUserRequest, old identity.User, now time.Time) (c
 
 	edits := len(c.AddKeys) + len(req.GetDropKeys()) + len(c.AddRoles) + len(c.DropRoles)
 	switch {
-	case req.GetKeepTokens() && !c.Remove:
-		return c, api.Errorf(api.Invalid, "--keep-tokens is for removing a user; the removal of a key ends no token")
+	case req.GetKeepTokens() && !c.Remove && len(c.DropRoles) == 0:
+		return c, api.Errorf(api.Invalid, "--keep-tokens is for removing a user or a role; the removal of a key ends no token")
 	case req.GetConfirm() && (edits > 0 || c.Create || c.Remove):
 		return c, api.Errorf(api.Invalid, "a request that confirms a user can't change it too")
 	case req.GetConfirm():

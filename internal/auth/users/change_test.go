@@ -122,3 +122,18 @@ func TestARestoredClusterAdmitsOnlyTheConfirmed(t *testing.T) {
 	c.must(c.change("alice", &apiv1.ChangeUserRequest{Name: "bob", Remove: true}))
 	c.wantAdmitted("alice")
 }
+
+func TestTokensEndWithTheRoleThatCreatedThem(t *testing.T) {
+	c := newTeam(t)
+	viewer, admin := []*apiv1.UserRole{{Role: "viewer"}}, []*apiv1.UserRole{{Role: identity.AdminRole}}
+	c.must(c.change("alice", &apiv1.ChangeUserRequest{Name: "bob", AddRoles: viewer}))
+	c.must(c.change("alice", &apiv1.ChangeUserRequest{Name: "bob", DropRoles: viewer}))
+	c.wantAdmitted("alice", "backup", "bob", "ci", "preview")
+
+	c.must(c.change("alice", &apiv1.ChangeUserRequest{Name: "bob", DropRoles: admin}))
+	c.wantAdmitted("alice", "backup", "bob")
+
+	c = newTeam(t)
+	c.must(c.change("alice", &apiv1.ChangeUserRequest{Name: "bob", DropRoles: admin, KeepTokens: true}))
+	c.wantAdmitted("alice", "backup", "bob", "ci", "preview")
+}

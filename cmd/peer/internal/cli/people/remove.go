@@ -35,13 +35,14 @@ func userRemoveCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringArrayVar(&keys, "key", nil, "remove only the keys in this `FILE`, or the key with this fingerprint")
-	cmd.Flags().BoolVar(&keepTokens, "keep-tokens", false, "take over the tokens that the user has created, and may still know")
+	cmd.Flags().BoolVar(&keepTokens, "keep-tokens", false, keepTokensHelp)
 	return cmd
 }
 
-// sayRemoved reports the removal of a user, and the fate of its tokens.
-func sayRemoved(c *command.Parts, req *apiv1.ChangeUserRequest, tokens []string) {
-	c.Term.Say("user/%s removed", req.GetName())
+const keepTokensHelp = "take over the tokens that the user has created, and may still know"
+
+// sayTokens reports the fate of the tokens of a user who was removed, or has lost a role.
+func sayTokens(c *command.Parts, req *apiv1.ChangeUserRequest, tokens []string) {
 	for _, name := range tokens {
 		if req.GetKeepTokens() {
 			c.Term.Say("the token %s is yours now", name)

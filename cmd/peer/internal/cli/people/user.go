@@ -217,12 +217,13 @@ func changeUser(ctx context.Context, c *command.Parts, req *apiv1.ChangeUserRequ
 	case err != nil:
 		return nil, err
 	case req.GetRemove():
-		sayRemoved(c, req, got.GetTokens())
+		c.Term.Say("user/%s removed", req.GetName())
 	case req.GetCreate():
 		c.Term.Say("user/%s added; roles: %s", req.GetName(), text.Roles(got.GetUser().GetRoles()))
 	default:
 		c.Term.Say("user/%s changed; keys: %d; roles: %s", req.GetName(), len(got.GetUser().GetKeys()), text.Roles(got.GetUser().GetRoles()))
 	}
+	sayTokens(c, req, got.GetTokens())
 	c.Term.Warn(got.GetWarnings())
 	return got, nil
 }
@@ -317,6 +318,7 @@ func onlyNamespace(roles []*apiv1.UserRole) string {
 
 func userRoleCommand(c *command.Parts, verb, short string) *cobra.Command {
 	var flags roleFlags
+	var keepTokens bool
 	cmd := &cobra.Command{
 		Use: verb + " NAME ROLE", Short: short, Long: short + ".\n\n" + rolesHelp,
 		Example: "  peer user " + verb + " bob operator --namespace shop",
@@ -328,7 +330,7 @@ func userRoleCommand(c *command.Parts, verb, short string) *cobra.Command {
 				return err
 			}
 
-			req := &apiv1.ChangeUserRequest{Name: args[0], AddRoles: roles}
+			req := &apiv1.ChangeUserRequest{Name: args[0], AddRoles: roles, KeepTokens: keepTokens}
 			if verb == "revoke" {
 				req.AddRoles, req.DropRoles = nil, roles
 			}
@@ -339,6 +341,9 @@ func userRoleCommand(c *command.Parts, verb, short string) *cobra.Command {
 	flags.addNamespace(cmd)
 	if verb == "grant" {
 		cmd.Long += "\n\n" + grantHelp
+	} else {
+		cmd.Long += "\n\nThe tokens that the user could no longer create end with the role."
+		cmd.Flags().BoolVar(&keepTokens, "keep-tokens", false, keepTokensHelp)
 	}
 	return cmd
 }
