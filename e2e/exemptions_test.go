@@ -92,8 +92,8 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 		t.Errorf("the containers were %v, and are %v", before, after)
 	}
 
-	says(t, c.must(t, 2, "why", "deployment/store/app"), "peer delete exemption/store/open-project")
-	says(t, c.must(t, 2, "why", "deployment/mail/app", "--details"), "exemption/mail/both-protocols", "exemption/mail/past-firewall")
+	says(t, c.must(t, 2, "why", "deployment/store/app"), "peer delete exemption/store/metadata exemption/store/open-project")
+	says(t, c.must(t, 2, "why", "deployment/mail/app"), "exemption/mail/both-protocols", "exemption/mail/past-firewall")
 	c.must(t, 2, "delete", "exemption/store/open-project")
 	c.must(t, 2, "delete", "exemption/mail/past-firewall")
 	projects.deploy(t, c)

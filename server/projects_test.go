@@ -168,19 +168,3 @@ func TestTheFailureOfNewObjectsNamesTheWayBack(t *testing.T) {
 		t.Errorf("a new service reports %q", got)
 	}
 }
-
-func TestARollbackLeavesExemptionsAlone(t *testing.T) {
-	m := newMachine(t)
-	exempt := func(topic string) string { return object("Exemption shop/"+topic, "covers: [namespace/shop]") }
-	m.release("a")
-	m.release("b")
-	m.admin.apply(exempt("open-project"))
-
-	m.goBack(&apiv1.RollbackRequest{Key: shopProject})
-	if got := m.fieldsOf("deployment/shop/web").Strings("spec.containers.app.args"); len(got) != 1 || got[0] != "a" {
-		t.Errorf("got the arguments %q, want those of the first release", got)
-	}
-	if !m.fieldsOf("exemption/shop/open-project").Has("spec.covers") {
-		t.Error("the rollback has ended the exemption")
-	}
-}

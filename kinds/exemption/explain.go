@@ -52,8 +52,8 @@ func unfinished(c lifecycle.Cluster) finding.Finding {
 	return f
 }
 
-// ofCovered names the exemptions of an object to a person who asks about it. Lists have one notice for each exemption.
-func ofCovered(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+// ofCovered names the exemptions of an object to a person who asks about it, in one notice. Lists have one for each exemption.
+func ofCovered(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o := of.Object
 	if !s.Asked || o.Deleted || o.Fields.Has("spec.parent.object") {
 		return nil
@@ -63,13 +63,25 @@ func ofCovered(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding
 	if of.Kind.Table.IsWorkload() {
 		names = append(names, api.Key{Kind: selector.NamespaceKind, Name: o.Key.Namespace})
 	}
+
+	var notices []finding.Finding
+	var keys []string
 	for _, t := range Topics() {
 		key := Use{Object: o.Key}.Key(t.Name)
 		if entries := naming(covered(s.Cluster, key), names); len(entries) > 0 {
-			list = append(list, t.notice(key, entries))
+			notices = append(notices, t.notice(key, entries))
+			keys = append(keys, key.String())
 		}
 	}
-	return list
+	if len(notices) <= 1 {
+		return notices
+	}
+
+	return []finding.Finding{{
+		Code: Code, Severity: finding.Notice, Sentence: "it keeps less safe defaults, by " + finding.List(keys),
+		Remedy: finding.Run("`peer why EXEMPTION` says what each keeps, and what to prepare. Then end them with %s.",
+			"peer delete "+strings.Join(keys, " ")),
+	}}
 }
 
 // naming returns the entries that name one of some objects.

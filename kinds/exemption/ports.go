@@ -18,7 +18,7 @@ const (
 func pastFirewall() Topic {
 	return Topic{
 		Name: PastFirewall, Keeps: "passes the machines' firewalls",
-		Before: "Open the port in the firewall of each machine that clients use, as with `ufw allow 5432/tcp`.",
+		Before: "Open the port in the firewall of each machine that clients use, as with `ufw allow PORT/tcp`.",
 		Uses:   func(c lifecycle.Cluster) []Use { return portUses(c, pod.HostRuns) },
 	}
 }
@@ -36,7 +36,8 @@ func bothProtocols() Topic {
 func localVisitors() Topic {
 	return Topic{
 		Name: LocalVisitors, Keeps: "shows some clients from outside under addresses of the cluster",
-		Before: "If the program admits these clients by address, add 64:ff9b:1::/48 and 192.0.0.5 to its rules.",
+		Before: "If the program admits these clients by address, add 64:ff9b:1::/48 and 192.0.0.5 to its rules. " +
+			"If it listens only on 0.0.0.0 and has run since before the upgrade, restart it.",
 		Uses: func(c lifecycle.Cluster) []Use {
 			uses := portUses(c, pod.HostRuns)
 			for _, o := range c.Objects("Service") {

@@ -19,7 +19,7 @@ func (s Set) destruction() destruction.Request {
 }
 
 // settleRemovals returns a change set with the edits and the notes of [destruction.Request.Limit], [destruction.Request.FollowFiles]
-// and, for a rollback, [rollback.KeepVisitorsOut].
+// and, for a rollback, [rollback.KeepDefaults] and [rollback.KeepVisitorsOut].
 func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []string, err error) {
 	isRollback := slices.ContainsFunc(set.Edits, func(e peer.Edit) bool { return e.Undo })
 	mayRemove := func(e peer.Edit) bool { return destruction.DeletesData(e) || admit.Sealed(e.Key) }
@@ -28,17 +28,18 @@ func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []str
 	}
 
 	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
-		var kept, removed, admitted []string
+		var kept, removed, exempt, admitted []string
 		if set.Edits, kept, fault = set.destruction().Limit(c, access.CallerOf(ctx)); fault != nil {
 			return fault
 		}
 		if isRollback {
+			set.Edits, exempt = rollback.KeepDefaults(c, set.Edits)
 			set.Edits, admitted = rollback.KeepVisitorsOut(c, set.Edits, set.Mode)
 		}
 		if set.Mode != admit.Exact {
 			set.Edits, removed = set.destruction().FollowFiles(c)
 		}
-		notes = slices.Concat(kept, admitted, removed)
+		notes = slices.Concat(kept, exempt, admitted, removed)
 		return nil
 	})
 	return set, notes, err
