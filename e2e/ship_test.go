@@ -75,7 +75,7 @@ func (s shipper) wantRelease(t *testing.T, project string, release, schema int) 
 		s.awaitReady(t, 2, "deployment/"+project+"/"+app)
 		s.awaitSaid(t, 2, want, "exec", project+"/"+app, "--", "/usr/bin/python3", "/app/shop.py", "report")
 	}
-	says(t, s.must(t, 2, "job", "run", project+"/nightly", "-f"), want)
+	says(t, s.must(t, 2, "job", "run", project+"/nightly", "-f"), strings.Replace(want, "token-of-"+project, "***", 1))
 }
 
 func (s shipper) publish(t *testing.T, to *followed, number int, more string) {
