@@ -53,6 +53,8 @@ func TestARollbackKeepsTheReferenceToAChangedCredential(t *testing.T) {
 		{"spec.labels.widget", api.Str("Old-Redis-1"), "", "Old-Redis-1", ""},
 
 		{app + "env.URL", api.Str("redis://cache"), api.Str(password), "", api.Str("redis://cache")},
+		{app + "env.A", api.Str("${secret/variables:W@1}/" + password), api.Str("${secret/variables:W@2}/" + password), "variables:RP}",
+			api.Str("${secret/variables:W@1}/" + password)},
 		{app + "env.USER", api.Str("postgres"), api.Str("postgres"), "postgres", api.Str("postgres")},
 		{app + "args", words("--requirepass|New-Redis-2"), words("--requirepass|" + password), "", words("--requirepass|New-Redis-2")},
 

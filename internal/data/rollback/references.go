@@ -72,9 +72,11 @@ func (k Credentials) referByPlace(e peer.Edit, known []clearText) (replaced []cl
 				if !isSamePlace && secretReference().ReplaceAllString(word, "") == "" { // a bare reference fits any word
 					continue
 				}
-				var found []clearText
-				next.words[i], found = referLike(e.Key.Namespace, next.words[i], word, isChanged)
-				replaced = append(replaced, found...)
+				next.words[i] = aroundReferences(next.words[i], func(rest string) string {
+					rest, found := referLike(e.Key.Namespace, rest, word, isChanged)
+					replaced = append(replaced, found...)
+					return rest
+				})
 			}
 		}
 		if !slices.Equal(next.words, old.words) {
@@ -84,12 +86,27 @@ func (k Credentials) referByPlace(e peer.Edit, known []clearText) (replaced []cl
 	return replaced
 }
 
+// hole stands for a reference that an earlier text has of its own. No variable or word can contain it.
+const hole = "\x00"
+
+var anyReference = lazy.Regexp(`\$\{(secret|config)/[^}]*\}`)
+
+// aroundReferences edits a text while holes stand for its references, so that no match begins or ends inside one.
+func aroundReferences(text string, edit func(string) string) string {
+	edited := edit(anyReference().ReplaceAllString(text, hole))
+	for _, reference := range anyReference().FindAllString(text, -1) {
+		edited = strings.Replace(edited, hole, reference, 1)
+	}
+	return edited
+}
+
 // referLike returns a word with those references of a model that stand for its changed credentials, if the rest of both is equal.
 func referLike(namespace, word, model string, isChanged func(clearText) bool) (_ string, replaced []clearText) {
 	literals := secretReference().Split(model, -1)
 	var quoted []string
-	for _, literal := range literals {
-		quoted = append(quoted, regexp.QuoteMeta(literal))
+	for i, literal := range literals {
+		literals[i] = anyReference().ReplaceAllString(literal, hole)
+		quoted = append(quoted, regexp.QuoteMeta(literals[i]))
 	}
 	pattern, err := regexp.Compile(`(?s)^` + strings.Join(quoted, "(.*)") + `$`)
 	if err != nil || !pattern.MatchString(word) {
@@ -100,7 +117,7 @@ func referLike(namespace, word, model string, isChanged func(clearText) bool) (_
 	for i, match := range secretReference().FindAllStringSubmatch(model, -1) {
 		v, mayBeCredential := namedBy(namespace, match)
 		part := parts[i]
-		if c := (clearText{v, part}); mayBeCredential && part != "" && !strings.Contains(part, "${") && isChanged(c) {
+		if c := (clearText{v, part}); mayBeCredential && part != "" && !strings.Contains(part, hole) && isChanged(c) {
 			part, replaced = v.reference(), append(replaced, c)
 		}
 		out += part + literals[i+1]
@@ -119,7 +136,9 @@ func referByValue(e peer.Edit, known []clearText) (replaced []clearText, isStuck
 
 			switch {
 			case pod.TakesReferences(path):
-				e.Fields[path] = strings.ReplaceAll(e.Fields[path], unquoted(c.text), c.reference())
+				e.Fields[path] = aroundReferences(e.Fields[path], func(rest string) string {
+					return strings.ReplaceAll(rest, unquoted(c.text), c.reference())
+				})
 			case api.Below(path, "spec.labels"):
 				delete(e.Fields, path)
 			default:
