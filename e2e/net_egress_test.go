@@ -68,14 +68,14 @@ func TestPodReachesAServerWithoutIPv6(t *testing.T) {
 			if family == "4" { // UDP over IPv6 requires a checksum
 				bare = func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_NO_CHECK, 1) }
 			}
+			check(t, pod.learnsMTU(family, at(server.udp))) // first, since the others teach the pod the MTU as well
 			for what, try := range map[string]func() error{
-				"UDP":                               func() error { return pod.echoes("udp"+family, at(server.udp), plain, 100) },
-				"UDP without checksum, both ways":   func() error { return pod.echoes("udp"+family, at(server.bare), bare, 100) },
-				"UDP in fragments":                  func() error { return pod.echoes("udp"+family, at(server.udp), plain, 20000) },
-				"ping":                              func() error { return pod.pings(address, "-s", "56") },
-				"ping of 60 kB":                     func() error { return pod.pings(address, "-s", "60000") },
-				"TCP past the narrow link":          func() error { return pod.uploads("tcp"+family, at(server.tcp), 1<<20) },
-				"UDP learns the path's MTU by ICMP": func() error { return pod.learnsMTU(family, at(server.udp)) },
+				"UDP":                             func() error { return pod.echoes("udp"+family, at(server.udp), plain, 100) },
+				"UDP without checksum, both ways": func() error { return pod.echoes("udp"+family, at(server.bare), bare, 100) },
+				"UDP in fragments":                func() error { return pod.echoes("udp"+family, at(server.udp), plain, 20000) },
+				"ping":                            func() error { return pod.pings(address, "-s", "56") },
+				"ping of 60 kB":                   func() error { return pod.pings(address, "-s", "60000") },
+				"TCP past the narrow link":        func() error { return pod.uploads("tcp"+family, at(server.tcp), 1<<20) },
 			} {
 				t.Run(what, func(t *testing.T) {
 					if err := try(); err != nil {

@@ -78,9 +78,7 @@ func (c *compiled) addEntrances(cfg Config) {
 		[]expr.Any{&expr.Lookup{SourceRegister: nft.First, SetName: publishedSet}})
 	c.addRule(bordersChain, "through those of another machine", ipv6(), arrives, published, accept)
 
-	// The fast path leaves no record of a pod's connection, so an answer that takes the TUN link looks like a new one.
-	c.addRule(bordersChain, "from the NAT64, which was checked as IPv4", comesBy(netstack.TranslatorLink),
-		nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq), accept)
+	c.admitNAT64(bordersChain)
 
 	// The machine of a pod that is unknown here has checked its connection.
 	c.addRule(bordersChain, "from a machine, or a new pod of one", ipv6(), arrives, isNoPod(nft.Source6),

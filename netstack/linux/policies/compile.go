@@ -158,10 +158,18 @@ func (c *compiled) addPods(p policy.Plan) {
 	c.addSet("closed4", nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeInetProto, nftables.TypeInetService), entranceElements(p.Closed))
 	c.refuse("forward", "to a host port that no Allow opens to everybody", entranceIn("closed4"))
 	c.addRule("forward", "IPv4 was checked above", nft.Family(unix.NFPROTO_IPV4), accept)
-	c.addRule("forward", "so was traffic from NAT64", comesBy(netstack.TranslatorLink), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq), accept)
+	c.admitNAT64("forward")
 	c.addRule("forward", "traffic of a pod to itself", ipv6(), nft.Between("self"), accept)
 	c.addRule("forward", "the namespace of the sender", ipv6(), chainFor(nft.Source6))
 	c.addRule("forward", "the namespace of the receiver", ipv6(), chainFor(nft.Destination6))
+}
+
+// admitNAT64 accepts the packets from the NAT64, which were checked as IPv4. The fast path leaves no record of a pod's connection, so
+// an answer that takes the TUN link looks like a new one, and an ICMP error is invalid.
+func (c *compiled) admitNAT64(chain string) {
+	accept, translated := verdict(expr.VerdictAccept, ""), comesBy(netstack.TranslatorLink)
+	c.addRule(chain, "from the NAT64", translated, nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq), accept)
+	c.addRule(chain, "an error from the NAT64", translated, nft.Tracked(expr.CtKeySTATE, expr.CtStateBitINVALID, expr.CmpOpNeq), accept)
 }
 
 // ipv6 must precede every match of an IPv6 address, even where no other packet can arrive. Without it nft(8) lists the
