@@ -222,7 +222,7 @@ func TestVolumeBackup(t *testing.T) {
 	applied := c.apply(t, 1, "alice", postgres.spec(`size: 200Mi, backup: {to: `+target+`, secret: pg-backup, schedule: "0 3 1 1 *", keep: {daily: 7}}`))
 	defer c.must(t, 1, "delete", "deployment/pg", "volume/pg-0-data", "secret/pg-backup", "--yes", "--now")
 	password := strings.TrimSpace(c.must(t, 1, "secret", "reveal", "pg-backup", "password"))
-	says(t, applied.String(), "peer secret reveal default/pg-backup password", "outside of the cluster")
+	says(t, applied.String(), "outside of the cluster", "peer secret reveal default/pg-backup password")
 	check(t, findIn("the output of the apply", []byte(applied.String()), []string{password}))
 	pg := c.writer(t, postgres, 1)
 	pg.keepsAll(t, "the start")
