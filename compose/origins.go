@@ -167,7 +167,7 @@ func (v *variables) unmarkWords(service, setting string, words []string) {
 			words[i], v.words[wordAt(service, setting, i)], outlines[i] = text, o, o.outline
 		}
 	}
-	v.commands = append(v.commands, strings.ReplaceAll(strings.Join(outlines, " "), " --", "\n--"))
+	v.commands = append(v.commands, strings.Join(outlines, " "))
 }
 
 func (v *variables) unmarkEnvironment(env types.MappingWithEquals) map[string]origin {

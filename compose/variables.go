@@ -65,7 +65,7 @@ type variables struct {
 	marked []origin
 	// origins describes the values in the services' environments, and words the other texts that their containers get.
 	origins, words map[entry]origin
-	// commands has the outlines of the services' commands, with a line for each option.
+	// commands has the outlines of the services' commands.
 	commands []string
 
 	// marksSecrets gives a reference to every confidential variable without a value, so that its uses can be found.

@@ -170,7 +170,8 @@ func inPath(address string, isHook bool) (found []string) {
 
 // inSettings returns the values of those settings in a text that are named like a credential.
 func inSettings(text string) (found []string) {
-	for _, m := range directive().FindAllStringSubmatch(text, -1) {
+	oneOptionALine := strings.ReplaceAll(text, " --", "\n--") // a match ends with the next dash
+	for _, m := range directive().FindAllStringSubmatch(oneOptionALine, -1) {
 		if value := m[2] + m[3] + m[4]; hintOf(m[1]) == certain && isWhole(certain, value) && !expression().MatchString(value) {
 			found = append(found, value)
 		}

@@ -38,6 +38,7 @@ func TestCredentialsAreFoundByNameOrForm(t *testing.T) {
 		{"JDBC_URL", "jdbc:postgresql://db/shop?user=shop&password=hunter2&ssl=true", "hunter2"},
 		{"JAVA_OPTS", "-Xmx1g -Ddb.password=hunter2", "hunter2"},
 		{"ARGS", "--requirepass hunter2 --port 6379", "hunter2"},
+		{"ARGS", "--port 6379 --requirepass hunter2", "hunter2"},
 		{"redis.conf", "port 6379\nrequirepass hunter2\n", "hunter2"},
 		{"app.yaml", "db:\n  host: db\n  password: 'hunter2'\n", "hunter2"},
 		{"app.json", `{"db":{"host":"db","password":"hunter2"}}`, "hunter2"},

@@ -40,7 +40,7 @@ func (t text) field() string {
 
 // credentials returns those that the text shows.
 func (t text) credentials() []string {
-	options := strings.ReplaceAll(strings.Join(t.words, " "), " --", "\n--") // each is a setting
+	options := strings.Join(t.words, " ")
 	found := secretname.Credentials(t.name, options)
 	return slices.DeleteFunc(found, func(credential string) bool { return strings.Contains(credential, "${") })
 }
