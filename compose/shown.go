@@ -15,7 +15,7 @@ import (
 )
 
 // Only the variables and commands of a container can refer to a secret. No other field shows a credential from outside the Compose
-// files: a label with one is left out, and anything else is refused. What is deployed so stays while its value does.
+// files: a label with one is left out, and anything else is refused. A deployed value stays until it changes.
 
 // scalar is a value as a Compose file has it, with its variables.
 type scalar struct{ path, text string }

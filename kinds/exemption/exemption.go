@@ -43,8 +43,8 @@ func table() api.Table {
 		Name: KindName, Plural: "exemptions", Namespaced: true, Level: 4,
 		Columns: []string{FieldCovers},
 		Doc: "An Exemption keeps an earlier default for objects that existed before an upgrade, because the new default could cut " +
-			"them off. The upgrade writes it, applies leave it alone, and `peer delete` ends it. Adding to one takes the role " +
-			"privileged. Its name says what it keeps." + topicDocs(),
+			"them off. The upgrade writes it, and `peer delete` ends it. Adding to one takes the role " +
+			"privileged. Its name identifies the default." + topicDocs(),
 		Fields: []api.Field{
 			{Path: FieldCovers, Type: api.TypeStrings, Since: features.Privacy,
 				Doc: "The objects that keep the earlier default. An entry may name a part of one, such as a port."},

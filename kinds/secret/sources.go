@@ -5,7 +5,7 @@ import "strings"
 // SetBy is the group of a secret's spec that says which kind of file has set each value. A value that a command has set has no entry.
 const SetBy = "spec.setBy"
 
-// Source says what the values in an edit of a secret are, and so which of the secret's other values go. With "", none goes.
+// Source is the origin of the values in an edit of a secret. It decides which other values go. With "", none goes.
 type Source string
 
 // The sources. [SetBy] records the first two.

@@ -17,7 +17,7 @@ type Request struct {
 	Consent Consent
 	// Implied lists the objects that are deleted with a project or a file, and not by their names.
 	Implied []api.Key
-	// Sources says what the values in the edits of secrets are, each as a secret.Source.
+	// Sources has the origin of the values in each edit of a secret, as a secret.Source.
 	Sources map[api.Key]string
 }
 

@@ -38,7 +38,7 @@ func (r Request) FollowFiles(c *peer.Core) (edits []peer.Edit, notes []string) {
 	return edits, notes
 }
 
-// sourceOf returns what the values in an edit are. The author of an edit with a base has seen all of them, as in an editor.
+// sourceOf returns the origin of an edit's values. The author of an edit with a base has seen all of them, as in an editor.
 func (r Request) sourceOf(e peer.Edit) secret.Source {
 	source := secret.Source(r.Sources[e.Key])
 	if source == secret.FromSpec && e.Base != (peer.Edit{}).Base {

@@ -18,7 +18,7 @@ type valueName struct {
 	name   string
 }
 
-// uses is what the revisions of a pod's spec say about its credentials.
+// uses describes a pod's credentials, over all revisions of its spec.
 type uses struct {
 	// given holds the values that a container gets. archives holds those whose files it gets, and passwords those that a spec uses as one.
 	given, archives, passwords map[valueName]bool

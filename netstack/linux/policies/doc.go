@@ -31,7 +31,7 @@
 //	chain metadata  accepts open connections; sends the packets of pods to chain metadata/ranges
 //	chain metadata/ranges      accepts those of the sets metadata/links and metadata/nat64; sends closed ranges to metadata/refused
 //
-// Chains outgoing and metadata know a pod by its link. What the NAT64 has translated, in the kernel or behind the TUN
+// Chains outgoing and metadata know a pod by its link. A packet that the NAT64 has translated, in the kernel or behind the TUN
 // link, arrives on the NAT64's link instead, and is known by its IPv4 source.
 //
 // Pods don't use IPv4 among themselves. IPv4 packets from outside, to a host port or through the

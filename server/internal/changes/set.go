@@ -18,7 +18,7 @@ type Set struct {
 	Message string
 	Edits   []peer.Edit
 	Mode    admit.Mode
-	// Authored says that the caller wrote the edits. Those of a rollback or a fork only repeat what the history has.
+	// Authored says that the caller wrote the edits. Those of a rollback or a fork only repeat earlier specs.
 	Authored bool
 	// OnTerminal says that a person reads the answer on a terminal, so that it may show a generated password.
 	OnTerminal bool

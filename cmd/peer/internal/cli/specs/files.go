@@ -88,7 +88,7 @@ type specFile struct {
 	isConverted bool
 }
 
-// source returns what the values of a secret's spec are, or "" for another spec. A project's variables stay if an apply lacks them.
+// source returns the origin of the values in a secret's spec, or "" for another spec. A project's variables stay if an apply lacks them.
 func (s specFile) source() secret.Source {
 	switch {
 	case !secret.Is(s.Key), s.isConverted && s.Key.Name == secret.Variables:
