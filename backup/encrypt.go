@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
@@ -37,10 +38,7 @@ func Recipients(keys []string, ask Ask) (list []age.Recipient, err error) {
 			return nil, err
 		}
 		for _, k := range found {
-			r, err := agessh.ParseRecipient(k.Text)
-			if err != nil {
-				r, err = age.ParseX25519Recipient(k.Text)
-			}
+			r, err := parseRecipient(k.Text)
 			if err != nil {
 				return nil, fmt.Errorf("%s is neither a public key (ssh-ed25519, ssh-rsa or age1) nor a file with such keys", key)
 			}
@@ -48,6 +46,19 @@ func Recipients(keys []string, ask Ask) (list []age.Recipient, err error) {
 		}
 	}
 	return list, nil
+}
+
+// parseRecipient reads a public key of SSH or age, post-quantum or not.
+func parseRecipient(text string) (age.Recipient, error) {
+	switch {
+	case strings.HasPrefix(text, "age1pq1"):
+		return age.ParseHybridRecipient(text)
+	case strings.HasPrefix(text, "age1"):
+		//lint:ignore SA1019 people have such keys, and the manual offers them
+		return age.ParseX25519Recipient(text)
+	}
+	//lint:ignore SA1019 people have such keys, and the manual offers them
+	return agessh.ParseRecipient(text)
 }
 
 func newPassphrase(ask Ask) (age.Recipient, error) {

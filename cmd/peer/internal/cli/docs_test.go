@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/internal/dev/manual"
 )
 
@@ -46,7 +47,9 @@ const flagColumns = 120
 
 func describeCommand(b *strings.Builder, cmd *cobra.Command, level string) {
 	fmt.Fprintf(b, "\n%s %s\n", level, cmd.CommandPath())
-	parts := []string{cmd.UseLine(), cmp.Or(cmd.Long, cmd.Short+"."), cmd.LocalFlags().FlagUsagesWrapped(flagColumns)}
+	use := cmd.UseLine()
+	command.ShortenSwitches(cmd)
+	parts := []string{use, cmp.Or(cmd.Long, cmd.Short+"."), cmd.LocalFlags().FlagUsagesWrapped(flagColumns)}
 	b.WriteString(fence("text", strings.Join(parts, "\n\n")))
 	if cmd.HasExample() {
 		b.WriteString(fence("sh", strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n")))

@@ -99,7 +99,7 @@ func TestWrongFlagsAreSaid(t *testing.T) {
 		"wait web --timeout 5":       `--timeout "5": has no unit; write h, m, s or ms after the number, as in 5s`,
 		"invite --ttl 0s":            "--ttl 0s: the value must be greater than 0",
 		"top --for 2m":               "--for 2m: the maximum is 1m",
-		"logs web --tail x":          `--tail "x": write a whole number`,
+		"logs web --tail x":          `--tail "x": must be an integer`,
 		"logs web --tail 9999999999": "the number is too large",
 		"machine frob":               "unknown command `peer machine frob`; the commands are add, balance, demote, drain, label, ls",
 		"secret reveal db":           "as in `peer secret reveal db password`",

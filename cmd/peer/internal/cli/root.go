@@ -54,6 +54,7 @@ func rootCommand(c *command.Parts) *cobra.Command {
 	root.SetErr(c.Term.Errs)
 	c.Conn.AddFlags(root)
 	root.SetFlagErrorFunc(command.FlagError)
+	root.SetUsageFunc(command.Usage())
 	root.SetHelpCommand(command.HelpCommand())
 	addCommands(c, root)
 	root.AddCommand(habitCommands(c)...)

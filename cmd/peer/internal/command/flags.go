@@ -46,6 +46,7 @@ func (d Duration) AtMost(flag string, most time.Duration) error {
 // Error messages of pflag. A test checks that they still match.
 var (
 	flagMissing = regexp.MustCompile(`^unknown (?:shorthand )?flag: (?:'(.)' in -.*|(--\S+))$`)
+	digits      = regexp.MustCompile(`^[1-9]\d*$`)
 	flagWrong   = regexp.MustCompile(`^invalid argument "(.*)" for "(?:-., )?(--\S+)" flag: (.*)$`)
 )
 
@@ -98,13 +99,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 	}
 	if m := flagWrong.FindStringSubmatch(err.Error()); m != nil {
 		why := m[3]
-		switch {
-		case strings.Contains(why, "value out of range"):
+		if strings.HasSuffix(why, " integer") && digits.MatchString(m[1]) {
 			why = "the number is too large"
-		case strings.HasPrefix(why, "strconv.ParseInt"):
-			why = "write a whole number"
-		case strings.HasPrefix(why, "strconv.ParseBool"):
-			why = "write true or false"
 		}
 		return fmt.Errorf("%s %q: %s", m[2], m[1], strings.TrimPrefix(why, fmt.Sprintf("%q ", m[1])))
 	}

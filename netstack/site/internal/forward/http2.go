@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// The transport resends a request without a body if the backend resets its stream, even with PROTOCOL_ERROR, and then without end.
+// The transport resends a request without a body if the backend refuses its stream, and goes on for a minute.
 // So an exchange counts how often its request is written: at most maxWrites times if it is [Repeatable], and otherwise once.
 const maxWrites = 3
 

@@ -60,9 +60,9 @@ func TestARequestThatIsCanceledBeforeSendingIsUnsent(t *testing.T) {
 	}
 }
 
-// resetsStreams returns a backend of HTTP/2 that answers each request with PROTOCOL_ERROR, and counts them. It accepts only some
-// connections, since endless resends would use up the ports of the machine.
-func resetsStreams(t *testing.T, arrived *atomic.Int64, connections int) Backend {
+// resetsStreams returns a backend of HTTP/2 that answers each request with an error, and counts them. It accepts only some
+// connections.
+func resetsStreams(t *testing.T, code http2.ErrCode, arrived *atomic.Int64, connections int) Backend {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +78,7 @@ func resetsStreams(t *testing.T, arrived *atomic.Int64, connections int) Backend
 			frame, err = framer.ReadFrame()
 			if headers, ok := frame.(*http2.HeadersFrame); ok {
 				arrived.Add(1)
-				err = framer.WriteRSTStream(headers.StreamID, http2.ErrCodeProtocol)
+				err = framer.WriteRSTStream(headers.StreamID, code)
 			}
 		}
 	}
@@ -100,17 +100,19 @@ func resetsStreams(t *testing.T, arrived *atomic.Int64, connections int) Backend
 func TestResetsLeadToFewResendsAndNoneOfAnUnsafeRequest(t *testing.T) {
 	for _, tt := range []struct {
 		method      string
+		code        http2.ErrCode
 		connections int
 		want        int64
 	}{
-		{http.MethodPost, 20, 1},
-		{http.MethodPost, 1, 1},
-		{http.MethodGet, 20, maxWrites},
+		{http.MethodPost, http2.ErrCodeProtocol, 20, 1},
+		{http.MethodPost, http2.ErrCodeProtocol, 1, 1},
+		{http.MethodGet, http2.ErrCodeProtocol, 20, 1},
+		{http.MethodGet, http2.ErrCodeRefusedStream, 20, maxWrites},
 	} {
 		var arrived atomic.Int64
 		var client Client
 		r := httptest.NewRequestWithContext(t.Context(), tt.method, "/", nil)
-		_, err := client.Send(httptest.NewRecorder(), r, resetsStreams(t, &arrived, tt.connections), 0)
+		_, err := client.Send(httptest.NewRecorder(), r, resetsStreams(t, tt.code, &arrived, tt.connections), 0)
 		if err == nil || Unsent(err) || arrived.Load() != tt.want {
 			t.Errorf("%+v: got %v after %d requests, and want an error that counts as sent", tt, err, arrived.Load())
 		}
