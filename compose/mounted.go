@@ -38,11 +38,16 @@ func holderOf(key api.Key, f files) holder {
 
 func archiveName(name string) string { return nameOf(name + secret.ArchiveSuffix) }
 
-// fields returns the holder's spec.
-func (h holder) fields(f files) api.Fields {
+// holderSpec returns the spec of a holder. A deployed archive of the same files stays, since other bytes would restart the service.
+func (s *service) holderSpec(h holder, f files) api.Fields {
 	content, group := f.content, "spec.files"
 	if h.isPacked {
-		content = map[string]string{cmp.Or(f.single, "files"): config.Pack(f.content, f.executable)}
+		name := cmp.Or(f.single, "files")
+		archive := config.Entries(s.vars.stored.specOf(h.key))[name]
+		if !config.Holds(archive, f.content, f.executable) {
+			archive = config.Pack(f.content, f.executable)
+		}
+		content = map[string]string{name: archive}
 	}
 	if secret.Is(h.key) {
 		group = secret.Values
@@ -76,7 +81,7 @@ func (s *service) mountFiles(at string, key api.Key, origin string, f files) api
 		s.out[filesLabel] = api.Str(version(content))
 	}
 
-	spec := h.fields(f)
+	spec := s.holderSpec(h, f)
 	if h.isPacked && len(spec.String(spec.Paths()[0])) > secret.MaxValue {
 		s.refuse("volumes", "%s is larger than %s when compressed; %s", origin, api.FormatBytes(secret.MaxValue/4*3), elsewhere)
 	}
@@ -111,7 +116,7 @@ func (f files) areCredentials(source string) bool {
 // source would restart the service.
 func (s *service) isDeployed(h holder, f files) bool {
 	old := s.vars.stored.specOf(h.key)
-	return old != nil && maps.Equal(config.Entries(old), config.Entries(h.fields(f)))
+	return old != nil && maps.Equal(config.Entries(old), config.Entries(s.holderSpec(h, f)))
 }
 
 // revealer is a cluster that reveals the values of secrets.

@@ -1,12 +1,16 @@
 package compose
 
 import (
+	"archive/zip"
+	"bytes"
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
 )
 
 const mountsFiles = `services:
@@ -57,5 +61,23 @@ func TestADeployedConfigStaysUntilItsFileChanges(t *testing.T) {
 	c.mustDeploy(t, mountsFiles, withIni("canary"))
 	if log := c.logged(); strings.Contains(log, "canary") {
 		t.Errorf("the log has the changed file: %s", log)
+	}
+}
+
+func TestADeployedArchiveOfTheSameFilesStays(t *testing.T) {
+	const file = `services: {a: {image: a, volumes: ["./conf:/conf:ro"]}}`
+	var stored bytes.Buffer // as another compressor would write it
+	w := zip.NewWriter(&stored)
+	f, _ := w.CreateHeader(&zip.FileHeader{Name: "sub/a", Method: zip.Store})
+	_, _ = f.Write([]byte("1"))
+	_ = w.Close()
+
+	key, archive := secret.Key("p", "compose-conf-zip"), base64.StdEncoding.EncodeToString(stored.Bytes())
+	for content, stays := range map[string]bool{"1": true, "2": false} {
+		c := cluster{key: {"spec.values.files": api.Str(archive)}}
+		c.mustDeploy(t, file, checkout{files: map[string]string{"conf/sub/a": content}})
+		if got := c[key].String("spec.values.files"); (got == archive) != stays {
+			t.Errorf("the content %s gives the archive %s, want the deployed one: %t", content, got, stays)
+		}
 	}
 }

@@ -22,7 +22,7 @@ const (
 	maxDepth    = 40
 )
 
-// Pack returns files as a zip archive in base64. Equal files give equal text.
+// Pack returns files as a zip archive in base64. The bytes may differ between versions of Go, so compare by [Holds].
 func Pack(files map[string]string, executable []string) string {
 	var packed bytes.Buffer
 	w := zip.NewWriter(&packed)
@@ -37,6 +37,13 @@ func Pack(files map[string]string, executable []string) string {
 	}
 	_ = w.Close()
 	return base64.StdEncoding.EncodeToString(packed.Bytes())
+}
+
+// Holds reports whether an archive has exactly these files, of which exactly these are executable.
+func Holds(archive string, files map[string]string, executable []string) bool {
+	got, gotExecutable, err := Unpack(map[string]string{"archive": archive})
+	slices.Sort(gotExecutable)
+	return err == nil && maps.Equal(got, files) && slices.Equal(gotExecutable, slices.Sorted(slices.Values(executable)))
 }
 
 // Unpack returns the files of archives such as those of [Pack].
