@@ -3,7 +3,6 @@ package compose
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
@@ -40,29 +39,18 @@ func isExempt(ctx context.Context, c Cluster, topic string, u exemption.Use) (bo
 	return slices.Contains(api.Fields(o.GetFields()).Strings(exemption.FieldCovers), u.String()), err
 }
 
-// needlessExemptions returns the project's exemptions about labels that these files don't rely on. The upgrade has no labels, so it
-// covers all sites that might. applied lists the deployed objects; only an apply that converts all their sites can tell.
-func (p *Project) needlessExemptions(ctx context.Context, c Cluster, applied []string) (keys []api.Key) {
-	for _, line := range applied {
-		name, isSite := strings.CutPrefix(line, "Site/")
-		if isSite && p.Objects[api.Key{Kind: "Site", Namespace: p.Namespace, Name: name}] == nil {
-			return nil
-		}
-	}
+// The upgrade has no labels, so its exemptions about them cover all sites that might rely on one. The first apply of a site's labels
+// records in the inventory which ones they do rely on. No other one counts for that site from then on.
 
-	var topics []string
-	if len(p.routesInClear()) == 0 {
-		topics = append(topics, exemption.PlainSites)
-	}
-	if p.unknownProxy == "" || value(p.proxyProject) != "" {
-		topics = append(topics, exemption.UnnamedProxy)
-	}
+// mayRelyOn reports whether the labels of a site may use an exemption.
+func (all inputs) mayRelyOn(site api.Key, topic string) bool {
+	in, isRecorded := all[lineOf(site)]
+	return !isRecorded || slices.Contains(in.Exemptions, topic)
+}
 
-	for _, topic := range topics {
-		key := exemption.Key(p.Namespace, topic)
-		if o, _ := get(ctx, c, key); o != nil { // an older peer lacks the kind
-			keys = append(keys, key)
-		}
-	}
-	return keys
+// relyOn records that the labels of a site use an exemption.
+func (all inputs) relyOn(site api.Key, topic string) {
+	in := all[lineOf(site)]
+	in.Exemptions = unique(slices.Concat(in.Exemptions, []string{topic}))
+	all[lineOf(site)] = in
 }

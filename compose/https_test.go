@@ -1,12 +1,13 @@
 package compose
 
 import (
-	"slices"
+	"maps"
 	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
 )
 
@@ -19,6 +20,14 @@ func (c cluster) track(t *testing.T, labels, rest string, o Options) (*Project, 
 	}
 	_, err = p.Track(t.Context(), c, true)
 	return p, err
+}
+
+// withUnknownLabels returns a cluster with a site without a certificate, whose labels no apply has recorded.
+func withUnknownLabels(t *testing.T) cluster {
+	t.Helper()
+	p, _ := cluster{}.track(t, ruleLabel, "", Options{})
+	delete(p.Objects[config.Key("p", inventory)], inventoryInputs)
+	return p.Objects
 }
 
 func (c cluster) exempt(topic string, u exemption.Use) {
@@ -74,15 +83,15 @@ func TestAWrittenSiteMayBringTheCertificate(t *testing.T) {
 }
 
 func TestOnlyAnExemptSiteThatIsInClearStaysSo(t *testing.T) {
-	plain, _ := cluster{}.track(t, ruleLabel, "", Options{})
 	certified, _ := cluster{}.track(t, secureRoute, "", withEmail)
+	delete(certified.Objects[config.Key("p", inventory)], inventoryInputs)
 
 	for name, c := range map[string]struct {
 		deployed         cluster
 		exempt, accepted bool
 	}{
-		"exempt":                 {plain.Objects, true, true},
-		"not exempt":             {cluster{siteKey("p", "a.test"): plain.Objects[siteKey("p", "a.test")]}, false, false},
+		"exempt":                 {withUnknownLabels(t), true, true},
+		"not exempt":             {withUnknownLabels(t), false, false},
 		"with a certificate now": {certified.Objects, true, false},
 		"deleted":                {cluster{}, true, false},
 	} {
@@ -95,22 +104,39 @@ func TestOnlyAnExemptSiteThatIsInClearStaysSo(t *testing.T) {
 	}
 }
 
-func TestADeployEndsTheExemptionsThatItsLabelsDontNeed(t *testing.T) {
-	deployed, _ := cluster{}.track(t, ruleLabel, "", Options{})
-	c := cluster(deployed.Objects)
-	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+func TestAnExemptionCountsOnlyIfTheFirstDeployReliesOnIt(t *testing.T) {
+	type labels struct{ labels, rest string }
+	plain := labels{ruleLabel, ""}
+	for topic, relying := range map[string]labels{exemption.PlainSites: {secureRoute, ""}, exemption.UnnamedProxy: {ruleLabel, onExternal}} {
+		for first, isAccepted := range map[labels]bool{relying: true, plain: false} {
+			c := withUnknownLabels(t)
+			c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+			c.exempt(exemption.UnnamedProxy, exemption.OfProject("p"))
 
-	for labels, ends := range map[string]bool{ruleLabel: true, secureRoute: false, "a: b": false} {
-		_, gone := c.plan(t, "web: {image: a, expose: [80], labels: {"+labels+"}}", Options{})
-		if slices.Contains(gone, exemption.Key("p", exemption.PlainSites)) != ends {
-			t.Errorf("%s: got the deletions %v, want the exemption among them: %t", labels, gone, ends)
+			for _, next := range []labels{first, plain} { // the second lacks an overlay
+				p, err := c.track(t, next.labels, next.rest, Options{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				maps.Copy(c, p.Objects)
+			}
+			if _, err := c.track(t, relying.labels, relying.rest, Options{}); (err == nil) != isAccepted {
+				t.Errorf("%s after %v: got %v, want it accepted: %t", topic, first, err, isAccepted)
+			}
 		}
 	}
 }
 
+func TestADeployLeavesTheExemptionsAlone(t *testing.T) {
+	c := withUnknownLabels(t)
+	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+	if _, gone := c.plan(t, "web: {image: a, expose: [80], labels: {"+ruleLabel+"}}", Options{}); len(gone) > 0 {
+		t.Errorf("got the deletions %v, want none", gone)
+	}
+}
+
 func TestAForkTakesTheFilesOfAnExemptSource(t *testing.T) {
-	deployed, _ := cluster{}.track(t, ruleLabel, "", Options{})
-	c := cluster(deployed.Objects)
+	c := withUnknownLabels(t)
 	c[fork.Key("p")] = api.Fields{fork.FieldSource: api.Str("shop")}
 	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("shop", "a.test")})
 

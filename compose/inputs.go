@@ -22,6 +22,8 @@ type input struct {
 	Labelled []string `json:"labelled,omitempty"`
 	// Services lists their services, selected or not. They tell apart the files of one name in several directories.
 	Services []string `json:"services,omitempty"`
+	// Exemptions lists the topics that the labels of its sites have relied on. Only a stored input has any.
+	Exemptions []string `json:"exemptions,omitempty"`
 	// Objects lists the sites and Allows that were last converted from them, as the inventory does. Only a stored input has any.
 	Objects []string `json:"objects,omitempty"`
 
@@ -149,7 +151,9 @@ func (all inputs) addTo(inventory api.Fields, lines []string) {
 func (p *Project) recordInputs(all inputs) {
 	for key := range p.Objects {
 		if followsFiles(key) {
-			all[lineOf(key)] = p.input
+			in := p.input
+			in.Exemptions = all[lineOf(key)].Exemptions
+			all[lineOf(key)] = in
 		}
 	}
 	for _, spec := range p.beside {

@@ -43,12 +43,13 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
-	shared, err := p.trackProxy(ctx, c, old.GetFields())
+	sources := inputsOf(old.GetFields())
+	shared, err := p.trackProxy(ctx, c, old.GetFields(), sources)
 	if err != nil {
 		return nil, err
 	}
 	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
-	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c)); err != nil {
+	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c, sources)); err != nil {
 		return nil, err
 	}
 	if err := p.refuseShownCredentials(ctx, c); err != nil {
@@ -59,13 +60,11 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		return nil, err
 	}
 
-	sources := inputsOf(old.GetFields())
 	p.recordInputs(sources)
 	lines, gone, err := p.settle(ctx, c, applied, sources, prune)
 	if err != nil {
 		return nil, err
 	}
-	gone = append(gone, p.needlessExemptions(ctx, c, applied)...)
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(lines, " "))}
 	sources.addTo(p.Objects[own], lines)
 	p.memory.addTo(p.Objects[own])

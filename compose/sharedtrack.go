@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/site"
 )
 
 // findUnknownProxy describes the first service with a site that is on an external network, and that no selected proxy in the files
@@ -35,13 +36,13 @@ func findUnknownProxy(p *conversion) string {
 
 // trackProxy returns the value of [config.InventoryProxy] after the apply. It fails if the sites may lose the guards of a proxy that
 // this apply doesn't know: one that the last apply has named, or one on an external network.
-func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields) (string, error) {
+func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields, sources inputs) (string, error) {
 	last := old.String(config.InventoryProxy)
 	switch {
 	case value(p.proxyProject) != "":
 		return *p.proxyProject, nil
 	case p.proxyProject == nil && last != noProxy:
-		return "", p.refuseUnnamedProxy(ctx, c, old)
+		return "", p.refuseUnnamedProxy(ctx, c, old, sources)
 	case p.unknownProxy != "":
 		return noProxy, nil // so that an apply without .env works
 	}
@@ -49,31 +50,40 @@ func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields) (st
 }
 
 // refuseUnnamedProxy is trackProxy for an apply without proxyVariable.
-func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fields) error {
-	deployed, err := p.firstDeployedSite(ctx, c, old)
+func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fields, sources inputs) error {
+	deployed, err := p.deployedSites(ctx, c, old)
 	if err != nil {
 		return err
 	}
 
-	hasSite := deployed != api.Key{}
-	if last := old.String(config.InventoryProxy); last != "" && hasSite {
+	if last := old.String(config.InventoryProxy); last != "" && len(deployed) > 0 {
 		return fmt.Errorf("%s depends on the proxy in %s, and %s is not set; set it in .env, "+
-			"or set %[3]s=%s to serve the routes without that proxy's guards", deployed, last, proxyVariable, noProxy)
+			"or set %[3]s=%s to serve the routes without that proxy's guards", deployed[0], last, proxyVariable, noProxy)
 	}
 	if p.unknownProxy == "" {
 		return nil
 	}
 
 	exempt, err := isExempt(ctx, c, exemption.UnnamedProxy, exemption.OfProject(p.Namespace))
-	if err != nil || (exempt && hasSite) {
+	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%s, whose settings may guard the routes; name its directory in .env, as in %s=../proxy, "+
-		"or set %[2]s=%s to serve the routes without that proxy's guards", p.unknownProxy, proxyVariable, noProxy)
+	mayRely := func(key api.Key) bool { return sources.mayRelyOn(key, exemption.UnnamedProxy) }
+	if !exempt || !slices.ContainsFunc(deployed, mayRely) {
+		return fmt.Errorf("%s, whose settings may guard the routes; name its directory in .env, as in %s=../proxy, "+
+			"or set %[2]s=%s to serve the routes without that proxy's guards", p.unknownProxy, proxyVariable, noProxy)
+	}
+
+	for key := range p.Objects {
+		if site.Is(key) {
+			sources.relyOn(key, exemption.UnnamedProxy)
+		}
+	}
+	return nil
 }
 
-// firstDeployedSite returns an existing site that an inventory lists, or the zero key.
-func (p *Project) firstDeployedSite(ctx context.Context, c Cluster, old api.Fields) (api.Key, error) {
+// deployedSites returns the existing sites that an inventory lists.
+func (p *Project) deployedSites(ctx context.Context, c Cluster, old api.Fields) (sites []api.Key, err error) {
 	for line := range strings.FieldsSeq(old.String(inventoryField)) {
 		name, isSite := strings.CutPrefix(line, "Site/")
 		if !isSite {
@@ -81,9 +91,13 @@ func (p *Project) firstDeployedSite(ctx context.Context, c Cluster, old api.Fiel
 		}
 
 		key := api.Key{Kind: "Site", Namespace: p.Namespace, Name: name}
-		if o, err := get(ctx, c, key); err != nil || o != nil {
-			return key, err
+		o, err := get(ctx, c, key)
+		if err != nil {
+			return nil, err
+		}
+		if o != nil {
+			sites = append(sites, key)
 		}
 	}
-	return api.Key{}, nil
+	return sites, nil
 }

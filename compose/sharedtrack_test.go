@@ -47,8 +47,7 @@ func TestNoProxyIsRemembered(t *testing.T) {
 }
 
 func TestAnExemptProjectNeedsNoNameForItsProxy(t *testing.T) {
-	earlier, _ := cluster{}.track(t, ruleLabel, "", Options{})
-	c := cluster(earlier.Objects)
+	c := withUnknownLabels(t)
 	if _, err := c.track(t, ruleLabel, onExternal, Options{}); err == nil {
 		t.Error("a deployed project without an exemption is accepted")
 	}
