@@ -40,7 +40,8 @@ func isPassword(name, text string) bool {
 func (v *variables) isCredential(project *types.Project, name, text string) bool {
 	is, isKnown := v.credentials[assignment{name, text}]
 	if !isKnown {
-		is = text != "" && (isNamedCredential(name, text) || reference.MatchString(text) || v.isUsedAsCredential(project, name, text))
+		seems := text != "" && (isNamedCredential(name, text) || v.isUsedAsCredential(project, name, text))
+		is = reference.MatchString(text) || (seems && !v.isPublic(name, text))
 		v.credentials[assignment{name, text}] = is
 	}
 	return is
@@ -90,10 +91,16 @@ func standsForCredential(name, outline, variable, value string) bool {
 	return slices.Contains(secretname.Credentials(name, text), mark)
 }
 
-// isSecretPart reports whether a part of a named value is the password of a URL. If the name is that of a secret, any place counts.
+// isSecretPart reports whether a part of a named value is the password of a URL. If the name is that of a secret, any place counts,
+// except in a path or a host.
 func isSecretPart(part, name, whole string) bool {
-	return strings.Contains(whole, ":"+part+"@") || (confidential(name) && strings.Contains(whole, part))
+	if strings.Contains(whole, ":"+part+"@") {
+		return true
+	}
+	return confidential(name) && secretname.IsCredential("password", whole) && strings.Contains(urlHost().ReplaceAllString(whole, ""), part)
 }
+
+var urlHost = lazy.Regexp(`^https?://[^/@]*(/|$)`)
 
 // addVariant records a value that a variable has at some place. Included projects may give one name several.
 func (v *variables) addVariant(name, value string) {
@@ -115,7 +122,8 @@ func (v *variables) storedName(name, value string) string {
 }
 
 // collect finds the credentials that the files are given, also those that services get without a variable.
-func (v *variables) collect(project *types.Project) {
+func (v *variables) collect(project *types.Project, scalars []scalar) {
+	v.findShaping(scalars)
 	for name, values := range v.variants {
 		for _, text := range values {
 			if v.isCredential(project, name, text) {

@@ -251,7 +251,7 @@ func (p *conversion) convert(without []string) error {
 	p.revealLabels()
 	p.proxies = readProxies(p)
 	p.source = p.source.WithServicesDisabled(without...)
-	p.vars.collect(p.source)
+	p.vars.collect(p.source, p.scalars)
 	p.separated = isSeparated(p.source)
 	refuseMissingSecrets(p)
 	tryOptionalRouters(p)

@@ -102,7 +102,7 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 		return fmt.Errorf("%s needs %s, which may restrict the routes; set it in the .env of that project, if only to an empty value",
 			o.Files[0], strings.Join(missing, ", "))
 	}
-	other.vars.collect(other.source)
+	other.vars.collect(other.source, other.scalars)
 	other.markPassedSecrets()
 
 	isSame := func(known *conversion) bool { return known.dir == other.dir && known.source.Name == other.source.Name }

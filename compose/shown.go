@@ -121,10 +121,12 @@ func (p *conversion) outsiders(scalars []scalar) (list []outsider) {
 			continue
 		}
 
-		certain := secretname.Credentials("host", value) // such a name leaves only the form to go by
-		isByName := secretname.IsCredential(name, "a1") && secretname.IsCredential(name, value)
-		if isByName || p.vars.isUsedAsCredential(p.source, name, p.vars.secrets[name]) {
+		certain := secretname.ByForm(value)
+		if secretname.ByName(name, value) || p.vars.isUsedAsCredential(p.source, name, p.vars.secrets[name]) {
 			certain = append(certain, value)
+		}
+		if len(certain) == 0 && !secretname.IsCredential(name, value) { // it only has a name for which a value would be generated
+			continue
 		}
 		for _, part := range unique(append(secretname.Credentials(name, value), value)) {
 			isDistinct := (isNamed || len(part) >= minRecognized) && !p.hasOtherSource(part, name, scalars)
@@ -203,7 +205,12 @@ func labelHasOutsider(label, value string, all []outsider, scalars []scalar) boo
 		}
 		own = append(own, s)
 	}
-	return isCredential || slices.ContainsFunc(contained, func(o outsider) bool {
+
+	isLeftToVariables := len(own) > 0 && secretname.ByLookAlone(label, value)
+	if isCredential && !isLeftToVariables {
+		return true
+	}
+	return slices.ContainsFunc(contained, func(o outsider) bool {
 		return len(o.value) >= minRecognized || slices.ContainsFunc(own, func(s scalar) bool { return s.names(o.variable) })
 	})
 }
@@ -232,7 +239,7 @@ func (p *Project) refuseShownCredentials(ctx context.Context, c Cluster) error {
 			place = "in a name"
 		}
 		return fmt.Errorf("%s would show every viewer the value of %s, %s; only a container's variables, commands and files can be "+
-			"secret, so give it to the program there. If it is no credential, write it into the Compose file itself",
+			"secret, so give it to the program there. If it is no credential, rename it, or write it into the Compose file itself",
 			shown.key, shown.name, place)
 	}
 	return nil

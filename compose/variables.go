@@ -72,6 +72,8 @@ type variables struct {
 	marksSecrets bool
 	// variants has the values of each variable, in the order of their first use.
 	variants map[string][]string
+	// shaping holds the variables that shape a spec.
+	shaping map[string]bool
 	// credentials caches isCredential, and secrets holds the credentials by their stored names, once collect has run.
 	credentials map[assignment]bool
 	secrets     map[string]string
@@ -104,7 +106,7 @@ func newVariables(project *Project, home string) variables {
 		given: map[string]string{}, unset: map[string]bool{}, settings: map[string]string{}, origins: map[entry]origin{},
 		emptyDiffers: map[string]bool{}, missingFiles: map[string][]string{}, inWholes: map[string]bool{},
 		inFiles: map[assignment]bool{}, words: map[entry]origin{}, variants: map[string][]string{},
-		credentials: map[assignment]bool{}, secrets: map[string]string{},
+		credentials: map[assignment]bool{}, secrets: map[string]string{}, shaping: map[string]bool{},
 	}
 }
 

@@ -16,7 +16,7 @@ const maxScanned = 1 << 20
 var (
 	switchValue = lazy.Regexp(`(?i)^(|0|1|yes|no|on|off|true|false|none|null)$`)
 	filePath    = lazy.Regexp(`^(file://)?(\.{1,2}|/(run|etc|var|opt|usr|home|root|app|srv|mnt|tmp|data|config|certs?|keys?|secrets?))/` +
-		`[\w./-]+$|^/[\w./-]+\.[a-z\d]{2,4}$`)
+		`[\w./-]+$|^/[\w./-]+\.[a-z\d]{2,4}$|^[\w./-]*\.(pem|crt|p12|pfx|jks|htpasswd)$`)
 
 	privateKey = lazy.Regexp(`-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?s:.*?))(?:-----END|$)`)
 	knownToken = lazy.Regexp(`\b(eyJ[\w-]{8,}\.[\w.-]+|(?:gh[opsur]_|github_pat_|glpat-|xox[abps]-|[sr]k_(?:live|test)_|whsec_|sk-)` +
@@ -26,6 +26,12 @@ var (
 	assignment = lazy.Regexp(`([A-Za-z][\w.-]*)["']?[ \t]*(?:=>|=|:[ \t]|["']:|["'],)[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\s;&"']+))`)
 	// directive matches a setting without an equals sign, as in redis.conf or a command's flag.
 	directive = lazy.Regexp(`(?m)(?:^[ \t]*|--)([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"'=:-][^\s;]*))(?:;|[ \t]*$|[ \t]+-)`)
+	// flag matches an option in the middle of a command. Its value is more than a word, which might be prose.
+	flag = lazy.Regexp(`(?:^|\s)--([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|(\w[^\s;"']*[\d~_][^\s;"']*))`)
+	// shortFlag matches the password that a common client takes after one letter.
+	shortFlag = lazy.Regexp(`\b(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
+		`(?:mongo\w*|sshpass)\s(?:[^\n;|&]*?\s)?-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
+		`curl\b[^\n;|&]*?\s(?:-u|--user)\s+["']?[^\s:]*:)["']?([^\s"'$;-][^\s"';]*)`)
 	// element matches a setting in XML, whose name is that of the element or that in an attribute.
 	element = lazy.Regexp(`<(?:[\w:.-]+\s+(?:key|name)=["']([\w:.-]+)["']|([\w:.-]+))` +
 		`(?:\s+value=["']([^"'\n]+)["']|(?:\s[^<>]*)?>\s*(?:<!\[CDATA\[(.+?)\]\]>|([^<>\n]*[^<>\s]))\s*</)`)
@@ -61,7 +67,7 @@ func Credentials(name, value string) []string {
 
 	says := hintOf(name)
 	found := slices.Concat(inAddresses(value, says == webhook), inSettings(value), inElements(value))
-	for _, form := range []*regexp.Regexp{privateKey(), knownToken(), botToken(), netrcPassword(), bracedPassword()} {
+	for _, form := range []*regexp.Regexp{privateKey(), knownToken(), botToken(), netrcPassword(), bracedPassword(), shortFlag()} {
 		found = append(found, groups(form, value)...)
 	}
 	if isWhole(says, value) {
@@ -70,6 +76,17 @@ func Credentials(name, value string) []string {
 
 	slices.Sort(found)
 	return slices.Compact(found)
+}
+
+// ByForm returns the parts of a value that are credentials under any name, such as the password of a URL.
+func ByForm(value string) []string { return Credentials("host", value) }
+
+// ByName reports whether a name says that its value is a credential, however that looks.
+func ByName(name, value string) bool { return hintOf(name) >= possible && IsCredential(name, value) }
+
+// ByLookAlone reports whether a value counts as a credential only because it looks random, as the id of a commit does.
+func ByLookAlone(name, value string) bool {
+	return IsCredential(name, value) && !ByName(name, value) && len(ByForm(value)) == 0
 }
 
 // IsObvious reports whether a named value has a password beyond reasonable doubt. It leads to refusals, so it must rarely be wrong.
@@ -171,7 +188,7 @@ func inPath(address string, isHook bool) (found []string) {
 // inSettings returns the values of those settings in a text that are named like a credential.
 func inSettings(text string) (found []string) {
 	oneOptionALine := strings.ReplaceAll(text, " --", "\n--") // a match ends with the next dash
-	for _, m := range directive().FindAllStringSubmatch(oneOptionALine, -1) {
+	for _, m := range slices.Concat(directive().FindAllStringSubmatch(oneOptionALine, -1), flag().FindAllStringSubmatch(text, -1)) {
 		if value := m[2] + m[3] + m[4]; hintOf(m[1]) == certain && isWhole(certain, value) && !expression().MatchString(value) {
 			found = append(found, value)
 		}

@@ -32,11 +32,11 @@ var (
 	possibleName = lazy.Regexp(`(^|_)(pass|secret|token|api_?key)_|passw(or)?d|passphrase`)
 	webhookName  = lazy.Regexp(`hooks?(_|$)`)
 	settingName  = lazy.Regexp(`(by|com|multi|ask|proxy_)pass$|^(old)?pwd$|(^|_)(public|publishable|pub)_(\w+_)?key$|` +
-		`(^|_)(site|sort|cache|partition|primary|foreign|routing)_?key$`)
+		`(^|_)(site|sort|cache|partition|primary|foreign|routing)_?key$|(^|_)(port|domain)_auth$`)
 	settingSuffix = lazy.Regexp(`(^|_)(file|path|dir|url|uri|endpoint|host|hostname|server|address|addr|domain|port|user|username|login|` +
 		`name|email|id|database|db|dbname|schema|bucket|region|ttl|timeout|expiry|expiration|lifetime|seconds|minutes|hours|days|length|` +
 		`size|enabled|disabled|required|method|mode|type|provider|backend|driver|algorithm|policy|header|prefix|issuer|audience|` +
-		`env|environment|level|version|release|revision|commit|sha|digest|checksum|fingerprint|tag|image|build|uuid|crt|cert|ca|pub)$`)
+		`env|environment|level|version|release|revision|rev|ref|commit|sha|digest|checksum|fingerprint|tag|image|build|uuid|crt|cert|ca|pub)$`)
 )
 
 // words returns a name in lower case, with an underscore between its words: db_password for dbPassword or DB.PASSWORD.

@@ -85,9 +85,10 @@ func (k Credentials) Keep(undoing []peer.Edit) (edits []peer.Edit, notes []strin
 	edits, notes = k.keepFiles(undoing)
 	edits, found := k.refer(edits)
 	if len(found.stuck) > 0 {
-		const format = "the earlier revision of %s shows a credential that has been changed since, and every viewer can read it; " +
-			"nothing was changed. Deploy the earlier files with today's credentials instead"
-		return nil, nil, api.Errorf(api.Invalid, format, found.stuck[0])
+		const format = "the earlier revision of %s shows a credential that has been changed since (%s, in %s), and every viewer can " +
+			"read it; nothing was changed. Deploy the earlier files with today's credentials instead"
+		first := found.stuck[0]
+		return nil, nil, api.Errorf(api.Invalid, format, first.object, first.name, first.path)
 	}
 
 	// Restored data may need the password of its time.
@@ -119,10 +120,10 @@ func (k Credentials) Name(edits []peer.Edit) (notes []string) {
 	for _, v := range found.names() {
 		notes = append(notes, fmt.Sprintf("%s is back in clear text with its earlier value, which every viewer can read", v.name))
 	}
-	for _, key := range found.stuck {
-		notes = append(notes, fmt.Sprintf("%s is back with an earlier credential, which every viewer can read", key))
+	for _, s := range found.stuck {
+		notes = append(notes, fmt.Sprintf("%s is back with an earlier credential, which every viewer can read", s.object))
 	}
-	return append(notes, k.nameFiles(edits)...)
+	return append(slices.Compact(notes), k.nameFiles(edits)...)
 }
 
 // clearText is an earlier value of a credential.
@@ -134,8 +135,14 @@ type clearText struct {
 // exposures are the changed credentials that some specs show.
 type exposures struct {
 	replaced []clearText
-	// stuck lists the objects with one that no reference can replace.
-	stuck []api.Key
+	// stuck lists the fields with one that no reference can replace.
+	stuck []shownIn
+}
+
+// shownIn is a field that shows the earlier value of a named credential.
+type shownIn struct {
+	object     api.Key
+	path, name string
 }
 
 func (x exposures) names() (names []valueName) {
@@ -184,11 +191,9 @@ func (k Credentials) refer(undoing []peer.Edit) (edits []peer.Edit, found exposu
 		if e.Kind != peer.EditApply || isHolder(e.Key) {
 			continue
 		}
-		replaced, isStuck := referByValue(e, known)
+		replaced, stuck := referByValue(e, known)
 		found.replaced = append(found.replaced, replaced...)
-		if isStuck || k.losesReference(e) {
-			found.stuck = append(found.stuck, e.Key)
-		}
+		found.stuck = slices.Concat(found.stuck, stuck, k.lostReferences(e))
 	}
 	return edits, found
 }

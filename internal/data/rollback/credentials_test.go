@@ -39,7 +39,7 @@ func apply(key api.Key, f api.Fields) peer.Edit {
 }
 
 func TestARollbackKeepsTheReferenceToAChangedCredential(t *testing.T) {
-	const refused = "refused"
+	const refused, commit = "refused", "3f2a9c1e07b4d6a8c0e2f4a6b8d0c2e41b7d9f3a"
 	words := func(line string) string { return api.List(strings.Split(line, "|")...) }
 	for _, c := range []struct{ path, old, now, stored, want string }{
 		{app + "args", words("--requirepass|Old-1"), words("--requirepass|" + password), "", words("--requirepass|" + password)},
@@ -57,6 +57,8 @@ func TestARollbackKeepsTheReferenceToAChangedCredential(t *testing.T) {
 			api.Str("${secret/variables:W@1}/" + password)},
 		{app + "env.USER", api.Str("postgres"), api.Str("postgres"), "postgres", api.Str("postgres")},
 		{app + "args", words("--requirepass|New-Redis-2"), words("--requirepass|" + password), "", words("--requirepass|New-Redis-2")},
+		{app + "image", api.Str("app:Old-Redis-1"), "", "Old-Redis-1", api.Str("app:Old-Redis-1")},
+		{"spec.hostname", api.Str(commit), "", commit, api.Str(commit)},
 
 		{app + "args", words("a --requirepass Old-1"), words("b --requirepass " + password), "", refused},
 		{"spec.hostname", api.Str("Old-Redis-1"), "", "Old-Redis-1", refused},

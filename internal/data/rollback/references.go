@@ -125,10 +125,13 @@ func referLike(namespace, word, model string, isChanged func(clearText) bool) (_
 	return out, replaced
 }
 
-// referByValue replaces some credentials wherever an edit has them, and leaves out the labels with one. isStuck says that another field
-// has one, which can't take a reference.
-func referByValue(e peer.Edit, known []clearText) (replaced []clearText, isStuck bool) {
+// referByValue replaces some credentials wherever an edit has them, and leaves out the labels with one. stuck lists the other fields with
+// one, which can't take a reference. Like a deploy, it accepts any image, and any value that only looks random.
+func referByValue(e peer.Edit, known []clearText) (replaced []clearText, stuck []shownIn) {
 	for _, path := range e.Fields.Paths() {
+		if api.Match("spec.containers.*.image", path) {
+			continue
+		}
 		for _, c := range known {
 			if c.secret.Namespace != e.Key.Namespace || !c.isIn(secretReference().ReplaceAllString(e.Fields[path], " ")) {
 				continue
@@ -141,20 +144,22 @@ func referByValue(e peer.Edit, known []clearText) (replaced []clearText, isStuck
 				})
 			case api.Below(path, "spec.labels"):
 				delete(e.Fields, path)
+			case secretname.ByLookAlone(c.name, c.text):
+				continue
 			default:
-				isStuck = true
+				stuck = append(stuck, shownIn{e.Key, path, c.name})
 			}
 			replaced = append(replaced, c)
 		}
 	}
-	return replaced, isStuck
+	return replaced, stuck
 }
 
-// losesReference reports whether an edit still shows a credential in a text that today refers to other ones instead. That happens if
+// lostReferences returns the texts of an edit that still show a credential, and today refer to other ones instead. That happens if
 // a script has changed together with its password.
-func (k Credentials) losesReference(e peer.Edit) bool {
-	for path, field := range e.Fields {
-		today := k.now[e.Key][path]
+func (k Credentials) lostReferences(e peer.Edit) (stuck []shownIn) {
+	for _, path := range e.Fields.Paths() {
+		field, today := e.Fields[path], k.now[e.Key][path]
 		if !pod.TakesReferences(path) {
 			continue
 		}
@@ -175,9 +180,10 @@ func (k Credentials) losesReference(e peer.Edit) bool {
 				return current == "" || strings.Contains(current, credential)
 			}
 			if !strings.Contains(today, unquoted(credential)) && !slices.ContainsFunc(lost, isCurrent) {
-				return true
+				stuck = append(stuck, shownIn{e.Key, path, lost[0].name})
+				break
 			}
 		}
 	}
-	return false
+	return stuck
 }

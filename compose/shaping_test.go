@@ -1,0 +1,55 @@
+package compose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/secret"
+)
+
+func TestAVariableThatShapesASpecIsNoCredential(t *testing.T) {
+	const (
+		commit = "3f2a9c1e07b4d6a8c0e2f4a6b8d0c2e41b7d9f3a"
+		host   = "image: a, expose: [80], labels: {traefik.http.routers.a.rule: 'Host(`${X}`)'}, "
+	)
+	for settings, variable := range map[string]string{
+		`image: "app:${X}", environment: {BUILT: "${X}"}`:                                    "X=" + commit,
+		host + `environment: {WP_CACHE_KEY_SALT: "${X}"}`:                                    "X=shop.example.com",
+		host + `environment: {POSTGRES_PASSWORD: "${X}"}`:                                    "X=shop.example.com",
+		`image: a, expose: [80], labels: ["caddy=http://${X}"], environment: {SALT: "${X}"}`: "X=shop.example.com",
+		`image: a, ports: ["${WEB_AUTH}:80"]`:                                                "WEB_AUTH=9002",
+		`image: a, mem_limit: "${MEM_AUTH}"`:                                                 "MEM_AUTH=256m",
+		`image: a, user: "${USER_AUTH}"`:                                                     "USER_AUTH=1000",
+		`image: a, volumes: ["/etc/ssl/${SSL_KEY}:/key:ro"]`:                                 "SSL_KEY=shop.key",
+		`image: a, volumes: ["/etc/nginx/${HTPASSWD}:/users:ro"]`:                            "HTPASSWD=.htpasswd",
+	} {
+		p, err := read(t, "a: {"+settings+"}", Options{Environment: []string{variable}})
+		if err == nil {
+			_, err = p.Track(t.Context(), cluster{}, false)
+		}
+		if err != nil {
+			t.Errorf("%s: %v", settings, err)
+			continue
+		}
+
+		name, _, _ := strings.Cut(variable, "=")
+		if values := p.Objects[secret.Key("p", variablesSecret)]; values.Has(api.Child(secret.Values, name)) && name != "HTPASSWD" {
+			t.Errorf("%s: %s is stored as a credential, and would stay through a rollback", settings, name)
+		}
+	}
+}
+
+func TestAKeyNamedLikeASettingShapesNothing(t *testing.T) {
+	for _, settings := range []string{
+		`environment: {user: "${APP_KEY}"}`,
+		`environment: {A: "${APP_KEY}"}, labels: {widget.user: "${APP_KEY}"}`,
+		`environment: {A: "${APP_KEY}"}, logging: {options: {image: "${APP_KEY}"}}`,
+	} {
+		p, _ := cluster{}.plan(t, "a: {image: a, "+settings+"}", Options{Environment: []string{"APP_KEY=hidden-1"}})
+		if spec := fmt.Sprint(p.Objects[deploymentA]); !strings.Contains(spec, referenceTo("APP_KEY")) || strings.Contains(spec, "hidden-1") {
+			t.Errorf("%s gives %s, want only a reference to the credential", settings, spec)
+		}
+	}
+}
