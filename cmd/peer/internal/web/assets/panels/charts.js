@@ -117,7 +117,7 @@ export function Charts({ target }) {
   const cluster = useCluster();
   const [range, setRange] = useState("Hour");
   const [opened] = useState(cluster.now);
-  const sinceMs = range === "Hour" ? 0 : opened - ranges[/** @type {keyof ranges} */ (range)];
+  const sinceMs = range === "Hour" ? 0 : opened - ranges[/** @type {keyof typeof ranges} */ (range)];
   const answer = useAnswer("series", { key: target, sinceMs }, every(cluster, range === "Hour" ? 10 : 120));
 
   const choice = html`<div class="segments" role="group" aria-label="Time range">

@@ -80,7 +80,8 @@ export function Lifecycle({ steps, title = "Lifecycle" }) {
   const active = steps.filter((s) => s.message && s.state !== "done" && s.state !== "idle");
   return html`<${Card} title=${title}>
     <div class="scroll graph" tabindex="0" role="group" aria-label="Steps">
-      <svg role="img" aria-label=${summary} viewBox="0 0 ${width} ${height}" style=${{ maxWidth: width, minWidth: 0.8 * width }}>
+      <svg role="img" aria-label=${summary} viewBox="0 0 ${width} ${height}"
+        style=${{ maxWidth: `${width}px`, minWidth: `${0.8 * width}px` }}>
         ${nodes.flatMap((to) => to.after.map((from) => html`<path d=${edge(from, to)} />`))}
         ${nodes.map(({ step, x, y, width }) => html`<g key=${step.step}
           class=${tones[step.state] ?? "idle"} transform="translate(${x},${y})">

@@ -95,7 +95,11 @@ export function Dialog({ title, busy, onClose, children }) {
   useEffect(() => {
     const opener = /** @type {HTMLElement | null} */ (document.activeElement);
     dialog.current?.showModal();
-    return () => void setTimeout(() => opener?.focus());
+
+    // This runs up to a frame after the dialog is gone. By then, another element may have the focus.
+    return () => {
+      if (document.activeElement === document.body) opener?.focus();
+    };
   }, []);
 
   /** @param {Event} event */
