@@ -46,6 +46,10 @@ jobs:
             --volume "$PWD:/clone:ro"
           )
           go=$(sed -n 's/^go //p' go.mod)
+          docker build --tag starling-ci - <<IMAGE
+          FROM golang:$go-bookworm
+          COPY --from=node:26-bookworm-slim /usr/local /usr/local
+          IMAGE
 
           # Git refuses a clone of another user, so root makes a copy.
-          docker run "${options[@]}" "golang:$go-bookworm" sh -c 'cp -r /clone /starling && /starling/.ci/run'
+          docker run "${options[@]}" starling-ci sh -c 'cp -r /clone /starling && /starling/.ci/run'
