@@ -116,6 +116,8 @@ func TestDashboard(t *testing.T) {
 	alice.works(t, "", "apply -f testdata/dashboard/broken.yaml")
 	t.Run("broken", func(t *testing.T) { c.browse(t, "pages.test.js", link, "STATE=broken") })
 
+	alice.works(t, "the-old-token", "secret set mail token")
+	alice.works(t, "the-new-token", "secret set mail token")
 	t.Run("tasks", func(t *testing.T) { c.browse(t, "tasks.test.js", link, "VIEWER="+bob.dashboard(t)) })
 	c.awaitReady(t, 1, "deployment/db")
 	if a := alice.works(t, "", "exec db -- ls /data"); strings.Contains(a.out, "note") {

@@ -32,6 +32,7 @@ test("a Compose file with its .env becomes a served page", async (t) => {
   await plan("compose.test.js was not pasted");
   await auditLooks(page, "refusal");
   await click("button", "Close");
+  await page.locator("button:focus", { hasText: "Show the plan" }).waitFor();
 
   await fill({ "compose.yaml": web + db });
   await page.getByText("Options:").click();
@@ -93,4 +94,29 @@ test("a project goes back to the revision before the pruning", async (t) => {
   await sees("hello", page.getByRole("log"));
   await sees("End of the range.");
   await auditLooks(page, "logs of a range");
+});
+
+test("a changed variable is revealed in the plan and in the project's revision", async (t) => {
+  const page = await open(t);
+  const { dialog, click, fill, plan, agree, sees, findsNowhere } = personAt(page);
+  const changeOfWeb = (within) => within.getByRole("group").filter({ hasText: "deployment/shop/web" });
+  await click("link", "New");
+  await click("link", "Compose file");
+  await fill({ "compose.yaml": `name: shop\n${web}${db}`, ".env": env.replace("welcome to the shop", "closed today") });
+  await plan("Change deployment/shop/web");
+  await findsNowhere("welcome to the shop");
+
+  await click("button", "Reveal values", changeOfWeb(dialog));
+  await sees(`− "welcome to the shop"`, dialog); // the cluster lacks the new value
+  await auditLooks(page, "revealed plan");
+  await agree();
+
+  await click("link", "shop");
+  const change = changeOfWeb(page.getByRole("article", { name: "Revision 4" }));
+  await change.waitFor();
+  await findsNowhere("closed today");
+  await click("button", "Reveal values", change);
+  await sees(`− "welcome to the shop"`, change);
+  await sees(`+ "closed today"`, change);
+  await findsNowhere(password);
 });

@@ -2,7 +2,8 @@
 // VIEWER is the link of a user who may only read the namespace default.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { audit, useBrowser } from "./browser.js";
+import { audit, auditLooks, useBrowser } from "./browser.js";
+import { personAt } from "./person.js";
 
 const open = useBrowser();
 const mostClicks = 4;
@@ -143,6 +144,56 @@ task("drain a machine", async ({ page, click, sees, dialog, menu }) => {
   await page.keyboard.press("Escape");
   await sees("Resume", row);
   await sees(/^drain(ing|ed)$/, row);
+});
+
+/** Opens the history of a secret whose value has changed from the-old-token to the-new-token, and returns that revision. */
+async function changeOfSecret(page) {
+  const { click, sees } = personAt(page);
+  await click("link", "Other objects");
+  await click("link", "mail");
+  await click("link", "History");
+
+  const revision = page.getByRole("article", { name: "Revision 2" });
+  await sees("+ (a secret value)", revision);
+  return revision;
+}
+
+test("an admin reveals the values in a secret's history, and hides them again", async (t) => {
+  const page = await open(t);
+  const { click, sees, findsNowhere } = personAt(page);
+  const revision = await changeOfSecret(page);
+  await findsNowhere("-token");
+
+  await click("button", "Reveal values", revision);
+  await sees(`− "the-old-token"`, revision);
+  await sees(`+ "the-new-token"`, revision);
+  await sees("+ (a secret value)", page.getByRole("article", { name: "Revision 1" }));
+  await auditLooks(page, "revealed values");
+
+  await click("button", "Hide values", revision);
+  await sees("+ (a secret value)", revision);
+  await findsNowhere("-token");
+});
+
+test("a viewer cannot reveal the values in a secret's history", async (t) => {
+  const page = await open(t, process.env.VIEWER);
+  const { click, sees, findsNowhere } = personAt(page);
+  const revision = await changeOfSecret(page);
+
+  await click("button", "Reveal values", revision);
+  await sees("bob may not reveal", revision);
+  await sees("+ (a secret value)", revision);
+  await findsNowhere("-token");
+});
+
+test("a lifecycle's graph does not grow with the window", async (t) => {
+  const page = await open(t);
+  await page.setViewportSize({ width: 1920, height: 800 });
+  await page.evaluate(() => (location.hash = "#/Deployment/default/blog"));
+
+  const graph = page.getByRole("region", { name: "Lifecycle of blog" }).getByRole("img");
+  const [shown, drawn] = await graph.evaluate((svg) => [svg.clientWidth, svg.viewBox.baseVal.width]);
+  assert.ok(shown <= Math.ceil(drawn), `the graph is ${shown} pixels wide; want at most ${drawn}`);
 });
 
 test("a link does not start a command", async (t) => {
