@@ -3,6 +3,7 @@ package compose
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
@@ -42,15 +43,34 @@ func isExempt(ctx context.Context, c Cluster, topic string, u exemption.Use) (bo
 // The upgrade has no labels, so its exemptions about them cover all sites that might rely on one. The first apply of a site's labels
 // records in the inventory which ones they do rely on. No other one counts for that site from then on.
 
-// mayRelyOn reports whether the labels of a site may use an exemption.
-func (all inputs) mayRelyOn(site api.Key, topic string) bool {
-	in, isRecorded := all[lineOf(site)]
+// reliance holds the exemptions about labels for one apply.
+type reliance struct {
+	// earlier has the inputs before the apply, and used the topics that it relies on. Both are by the lines of sites.
+	earlier inputs
+	used    map[string][]string
+}
+
+// allows reports whether the labels of a site may use an exemption.
+func (r reliance) allows(site api.Key, topic string) bool {
+	in, isRecorded := r.earlier[lineOf(site)]
 	return !isRecorded || slices.Contains(in.Exemptions, topic)
 }
 
-// relyOn records that the labels of a site use an exemption.
-func (all inputs) relyOn(site api.Key, topic string) {
-	in := all[lineOf(site)]
-	in.Exemptions = unique(slices.Concat(in.Exemptions, []string{topic}))
-	all[lineOf(site)] = in
+// use records that the labels of a site use an exemption.
+func (r reliance) use(site api.Key, topic string) {
+	r.used[lineOf(site)] = append(r.used[lineOf(site)], topic)
+}
+
+// keepOpen keeps all exemptions for the deployed sites without a record. An apply that lacks some labels can't tell their needs.
+func (r reliance) keepOpen(applied []string) {
+	for _, line := range applied {
+		if _, isRecorded := r.earlier[line]; !isRecorded && strings.HasPrefix(line, "Site/") {
+			r.used[line] = []string{exemption.PlainSites, exemption.UnnamedProxy}
+		}
+	}
+}
+
+// topicsOf returns the exemptions that count for an object after the apply.
+func (r reliance) topicsOf(line string) []string {
+	return unique(slices.Concat(r.earlier[line].Exemptions, r.used[line]))
 }

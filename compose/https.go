@@ -78,7 +78,7 @@ func (p *Project) routesInClear() (list []httpsRoute) {
 
 // refuseRoutesInClear fails if a converted site would serve a route for HTTPS without a certificate. A deployed site that has none
 // may be exempt.
-func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster, sources inputs) error {
+func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster, exemptions reliance) error {
 	for _, route := range p.routesInClear() {
 		key := siteKey(p.Namespace, route.host)
 		deployed, err := get(ctx, c, key)
@@ -89,12 +89,12 @@ func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster, sources in
 		if err != nil {
 			return err
 		}
-		if !exempt || !sources.mayRelyOn(key, exemption.PlainSites) || deployed == nil || hasHTTPS(key, deployed.GetFields()) {
+		if !exempt || !exemptions.allows(key, exemption.PlainSites) || deployed == nil || hasHTTPS(key, deployed.GetFields()) {
 			return fmt.Errorf("services.%s.labels.%s: this route is for HTTPS alone, and %s has no certificate; set %s in .env, "+
 				"or add a Site named %s with tls.secret; to serve it in clear, as behind a proxy that ends TLS, %s",
 				route.service, route.label, route.host, emailVariable, key.Name, route.forHTTP)
 		}
-		sources.relyOn(key, exemption.PlainSites)
+		exemptions.use(key, exemption.PlainSites)
 	}
 	return nil
 }

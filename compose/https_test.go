@@ -127,6 +127,27 @@ func TestAnExemptionCountsOnlyIfTheFirstDeployReliesOnIt(t *testing.T) {
 	}
 }
 
+func TestTheFirstDeployMayRelyOnBothExemptionsOrLeaveAServiceOut(t *testing.T) {
+	const other = ", b: {image: a, expose: [80], labels: {traefik.http.routers.b.rule: 'Host(`a.test`) && PathPrefix(`/b`)', " +
+		"traefik.http.routers.b.tls: true}}"
+	for name, step := range map[string]struct {
+		labels, rest string
+		first        Options
+	}{"both": {secureRoute, onExternal, Options{}}, "in part": {ruleLabel, other, Options{Without: []string{"b"}}}} {
+		c := withUnknownLabels(t)
+		c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+		c.exempt(exemption.UnnamedProxy, exemption.OfProject("p"))
+
+		for _, o := range []Options{step.first, {}} {
+			p, err := c.track(t, step.labels, step.rest, o)
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			maps.Copy(c, p.Objects)
+		}
+	}
+}
+
 func TestADeployLeavesTheExemptionsAlone(t *testing.T) {
 	c := withUnknownLabels(t)
 	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})

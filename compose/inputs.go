@@ -29,6 +29,8 @@ type input struct {
 
 	// unrouted lists the services that are not selected, and whose labels ask for no route. It is not stored.
 	unrouted []string
+	// lacksRoutes means that a service which is not selected may ask for a route. It is not stored either.
+	lacksRoutes bool
 }
 
 var (
@@ -55,6 +57,7 @@ func (p *conversion) describeInput(files []string) input {
 		}
 	}
 
+	in.lacksRoutes = len(in.unrouted) < len(p.source.DisabledServices)
 	in.Services = unique(in.Services)
 	return in
 }
@@ -148,11 +151,11 @@ func (all inputs) addTo(inventory api.Fields, lines []string) {
 }
 
 // recordInputs gives this apply's input to its sites and Allows.
-func (p *Project) recordInputs(all inputs) {
+func (p *Project) recordInputs(all inputs, exemptions reliance) {
 	for key := range p.Objects {
 		if followsFiles(key) {
 			in := p.input
-			in.Exemptions = all[lineOf(key)].Exemptions
+			in.Exemptions = exemptions.topicsOf(lineOf(key))
 			all[lineOf(key)] = in
 		}
 	}

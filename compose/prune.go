@@ -43,13 +43,13 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
-	sources := inputsOf(old.GetFields())
-	shared, err := p.trackProxy(ctx, c, old.GetFields(), sources)
+	exemptions := reliance{earlier: inputsOf(old.GetFields()), used: map[string][]string{}}
+	shared, err := p.trackProxy(ctx, c, old.GetFields(), exemptions)
 	if err != nil {
 		return nil, err
 	}
 	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
-	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c, sources)); err != nil {
+	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c, exemptions)); err != nil {
 		return nil, err
 	}
 	if err := p.refuseShownCredentials(ctx, c); err != nil {
@@ -60,7 +60,11 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		return nil, err
 	}
 
-	p.recordInputs(sources)
+	if p.input.lacksRoutes {
+		exemptions.keepOpen(applied)
+	}
+	sources := inputsOf(old.GetFields())
+	p.recordInputs(sources, exemptions)
 	lines, gone, err := p.settle(ctx, c, applied, sources, prune)
 	if err != nil {
 		return nil, err

@@ -15,15 +15,17 @@ func TestAVariableThatShapesASpecIsNoCredential(t *testing.T) {
 		host   = "image: a, expose: [80], labels: {traefik.http.routers.a.rule: 'Host(`${X}`)'}, "
 	)
 	for settings, variable := range map[string]string{
-		`image: "app:${X}", environment: {BUILT: "${X}"}`:                                    "X=" + commit,
-		host + `environment: {WP_CACHE_KEY_SALT: "${X}"}`:                                    "X=shop.example.com",
-		host + `environment: {POSTGRES_PASSWORD: "${X}"}`:                                    "X=shop.example.com",
-		`image: a, expose: [80], labels: ["caddy=http://${X}"], environment: {SALT: "${X}"}`: "X=shop.example.com",
-		`image: a, ports: ["${WEB_AUTH}:80"]`:                                                "WEB_AUTH=9002",
-		`image: a, mem_limit: "${MEM_AUTH}"`:                                                 "MEM_AUTH=256m",
-		`image: a, user: "${USER_AUTH}"`:                                                     "USER_AUTH=1000",
-		`image: a, volumes: ["/etc/ssl/${SSL_KEY}:/key:ro"]`:                                 "SSL_KEY=shop.key",
-		`image: a, volumes: ["/etc/nginx/${HTPASSWD}:/users:ro"]`:                            "HTPASSWD=.htpasswd",
+		`image: "app:${X}", environment: {BUILT: "${X}"}`:                                                    "X=" + commit,
+		host + `environment: {WP_CACHE_KEY_SALT: "${X}"}`:                                                    "X=shop.example.com",
+		host + `environment: {POSTGRES_PASSWORD: "${X}"}`:                                                    "X=shop.example.com",
+		`image: a, expose: [80], labels: ["caddy=http://${X}"], environment: {SALT: "${X}"}`:                 "X=shop.example.com",
+		`image: a, expose: [80], labels: {caddy: "http://a.test, http://${X}"}, environment: {SALT: "${X}"}`: "X=shop.example.com",
+		`image: a, volumes: ["/etc/ssl/${SSL_PRIVATE_KEY}:/key:ro"]`:                                         "SSL_PRIVATE_KEY=shop.key",
+		`image: a, ports: ["${WEB_AUTH}:80"]`:                                                                "WEB_AUTH=9002",
+		`image: a, mem_limit: "${MEM_AUTH}"`:                                                                 "MEM_AUTH=256m",
+		`image: a, user: "${USER_AUTH}"`:                                                                     "USER_AUTH=1000",
+		`image: a, volumes: ["/etc/ssl/${SSL_KEY}:/key:ro"]`:                                                 "SSL_KEY=shop.key",
+		`image: a, volumes: ["/etc/nginx/${HTPASSWD}:/users:ro"]`:                                            "HTPASSWD=.htpasswd",
 	} {
 		p, err := read(t, "a: {"+settings+"}", Options{Environment: []string{variable}})
 		if err == nil {
@@ -35,15 +37,17 @@ func TestAVariableThatShapesASpecIsNoCredential(t *testing.T) {
 		}
 
 		name, _, _ := strings.Cut(variable, "=")
-		if values := p.Objects[secret.Key("p", variablesSecret)]; values.Has(api.Child(secret.Values, name)) && name != "HTPASSWD" {
+		if values := p.Objects[secret.Key("p", variablesSecret)]; values.Has(api.Child(secret.Values, name)) {
 			t.Errorf("%s: %s is stored as a credential, and would stay through a rollback", settings, name)
 		}
 	}
 }
 
-func TestAKeyNamedLikeASettingShapesNothing(t *testing.T) {
+func TestACredentialBesideAShapingSettingStaysOne(t *testing.T) {
 	for _, settings := range []string{
 		`environment: {user: "${APP_KEY}"}`,
+		`environment: {A: "${APP_KEY}"}, labels: {job: "backup --db.port=5432 --key ${APP_KEY}"}`,
+		`environment: {A: "${APP_KEY}"}, hostname: "a${APP_KEY:+-ee}", labels: {key: "${APP_KEY}"}`,
 		`environment: {A: "${APP_KEY}"}, labels: {widget.user: "${APP_KEY}"}`,
 		`environment: {A: "${APP_KEY}"}, logging: {options: {image: "${APP_KEY}"}}`,
 	} {

@@ -36,13 +36,13 @@ func findUnknownProxy(p *conversion) string {
 
 // trackProxy returns the value of [config.InventoryProxy] after the apply. It fails if the sites may lose the guards of a proxy that
 // this apply doesn't know: one that the last apply has named, or one on an external network.
-func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields, sources inputs) (string, error) {
+func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields, exemptions reliance) (string, error) {
 	last := old.String(config.InventoryProxy)
 	switch {
 	case value(p.proxyProject) != "":
 		return *p.proxyProject, nil
 	case p.proxyProject == nil && last != noProxy:
-		return "", p.refuseUnnamedProxy(ctx, c, old, sources)
+		return "", p.refuseUnnamedProxy(ctx, c, old, exemptions)
 	case p.unknownProxy != "":
 		return noProxy, nil // so that an apply without .env works
 	}
@@ -50,7 +50,7 @@ func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields, sou
 }
 
 // refuseUnnamedProxy is trackProxy for an apply without proxyVariable.
-func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fields, sources inputs) error {
+func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fields, exemptions reliance) error {
 	deployed, err := p.deployedSites(ctx, c, old)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fie
 	if err != nil {
 		return err
 	}
-	mayRely := func(key api.Key) bool { return sources.mayRelyOn(key, exemption.UnnamedProxy) }
+	mayRely := func(key api.Key) bool { return exemptions.allows(key, exemption.UnnamedProxy) }
 	if !exempt || !slices.ContainsFunc(deployed, mayRely) {
 		return fmt.Errorf("%s, whose settings may guard the routes; name its directory in .env, as in %s=../proxy, "+
 			"or set %[2]s=%s to serve the routes without that proxy's guards", p.unknownProxy, proxyVariable, noProxy)
@@ -76,7 +76,7 @@ func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fie
 
 	for key := range p.Objects {
 		if site.Is(key) {
-			sources.relyOn(key, exemption.UnnamedProxy)
+			exemptions.use(key, exemption.UnnamedProxy)
 		}
 	}
 	return nil

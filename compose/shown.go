@@ -180,7 +180,7 @@ func (p *conversion) omitLabels(key api.Key, all []outsider, scalars []scalar) {
 	f := p.Objects[key]
 	for label, value := range f.Map("spec.labels") {
 		path := api.Child("spec.labels", label)
-		if strings.HasPrefix(label, "compose-") || deployed[path] == f[path] || !labelHasOutsider(label, value, all, scalars) {
+		if strings.HasPrefix(label, "compose-") || deployed[path] == f[path] || !p.labelHasOutsider(label, value, all, scalars) {
 			continue
 		}
 		delete(f, path)
@@ -188,7 +188,7 @@ func (p *conversion) omitLabels(key api.Key, all []outsider, scalars []scalar) {
 	}
 }
 
-func labelHasOutsider(label, value string, all []outsider, scalars []scalar) bool {
+func (p *conversion) labelHasOutsider(label, value string, all []outsider, scalars []scalar) bool {
 	isCredential := reference.MatchString(value) || secretname.IsCredential(label, value)
 	contained := slices.DeleteFunc(slices.Clone(all), func(o outsider) bool { return !o.isIn(api.Str(value)) })
 	if !isCredential && len(contained) == 0 {
@@ -206,11 +206,10 @@ func labelHasOutsider(label, value string, all []outsider, scalars []scalar) boo
 		own = append(own, s)
 	}
 
-	isLeftToVariables := len(own) > 0 && secretname.ByLookAlone(label, value)
-	if isCredential && !isLeftToVariables {
-		return true
+	if len(own) > 0 && secretname.ByLookAlone(label, value) && p.vars.hasOnlyPublic(own) {
+		return false
 	}
-	return slices.ContainsFunc(contained, func(o outsider) bool {
+	return isCredential || slices.ContainsFunc(contained, func(o outsider) bool {
 		return len(o.value) >= minRecognized || slices.ContainsFunc(own, func(s scalar) bool { return s.names(o.variable) })
 	})
 }

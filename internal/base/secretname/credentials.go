@@ -16,7 +16,7 @@ const maxScanned = 1 << 20
 var (
 	switchValue = lazy.Regexp(`(?i)^(|0|1|yes|no|on|off|true|false|none|null)$`)
 	filePath    = lazy.Regexp(`^(file://)?(\.{1,2}|/(run|etc|var|opt|usr|home|root|app|srv|mnt|tmp|data|config|certs?|keys?|secrets?))/` +
-		`[\w./-]+$|^/[\w./-]+\.[a-z\d]{2,4}$|^[\w./-]*\.(pem|crt|p12|pfx|jks|htpasswd)$`)
+		`[\w./-]+$|^/[\w./-]+\.[a-z\d]{2,4}$`)
 
 	privateKey = lazy.Regexp(`-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----((?s:.*?))(?:-----END|$)`)
 	knownToken = lazy.Regexp(`\b(eyJ[\w-]{8,}\.[\w.-]+|(?:gh[opsur]_|github_pat_|glpat-|xox[abps]-|[sr]k_(?:live|test)_|whsec_|sk-)` +
@@ -29,8 +29,9 @@ var (
 	// flag matches an option in the middle of a command. Its value is more than a word, which might be prose.
 	flag = lazy.Regexp(`(?:^|\s)--([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|(\w[^\s;"']*[\d~_][^\s;"']*))`)
 	// shortFlag matches the password that a common client takes after one letter.
-	shortFlag = lazy.Regexp(`\b(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
-		`(?:mongo\w*|sshpass)\s(?:[^\n;|&]*?\s)?-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
+	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("']\s*|bin/|(?:CMD|CMD-SHELL|-c|exec)\s+)` + // where a command begins
+		`(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
+		`(?:mongo(?:sh|dump|restore)?|sshpass)\s(?:[^\n;|&]*?\s)?-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
 		`curl\b[^\n;|&]*?\s(?:-u|--user)\s+["']?[^\s:]*:)["']?([^\s"'$;-][^\s"';]*)`)
 	// element matches a setting in XML, whose name is that of the element or that in an attribute.
 	element = lazy.Regexp(`<(?:[\w:.-]+\s+(?:key|name)=["']([\w:.-]+)["']|([\w:.-]+))` +
@@ -189,7 +190,8 @@ func inPath(address string, isHook bool) (found []string) {
 func inSettings(text string) (found []string) {
 	oneOptionALine := strings.ReplaceAll(text, " --", "\n--") // a match ends with the next dash
 	for _, m := range slices.Concat(directive().FindAllStringSubmatch(oneOptionALine, -1), flag().FindAllStringSubmatch(text, -1)) {
-		if value := m[2] + m[3] + m[4]; hintOf(m[1]) == certain && isWhole(certain, value) && !expression().MatchString(value) {
+		value, isSwitch := m[2]+m[3]+m[4], strings.HasPrefix(m[1], "no-")
+		if !isSwitch && hintOf(m[1]) == certain && isWhole(certain, value) && !expression().MatchString(value) {
 			found = append(found, value)
 		}
 	}

@@ -32,7 +32,8 @@ var (
 	possibleName = lazy.Regexp(`(^|_)(pass|secret|token|api_?key)_|passw(or)?d|passphrase`)
 	webhookName  = lazy.Regexp(`hooks?(_|$)`)
 	settingName  = lazy.Regexp(`(by|com|multi|ask|proxy_)pass$|^(old)?pwd$|(^|_)(public|publishable|pub)_(\w+_)?key$|` +
-		`(^|_)(site|sort|cache|partition|primary|foreign|routing)_?key$|(^|_)(port|domain)_auth$`)
+		`(^|_)(site|sort|cache|partition|primary|foreign|routing)_?key$|(^|_)port_auth$`)
+	versionName   = lazy.Regexp(`(^|_)(version|release|revision|rev|ref|commit|sha|digest|checksum|tag|build|(build|commit|run)_id)$`)
 	settingSuffix = lazy.Regexp(`(^|_)(file|path|dir|url|uri|endpoint|host|hostname|server|address|addr|domain|port|user|username|login|` +
 		`name|email|id|database|db|dbname|schema|bucket|region|ttl|timeout|expiry|expiration|lifetime|seconds|minutes|hours|days|length|` +
 		`size|enabled|disabled|required|method|mode|type|provider|backend|driver|algorithm|policy|header|prefix|issuer|audience|` +
@@ -66,3 +67,8 @@ func hintOf(name string) hint {
 
 // IsSetting reports whether a name says that its value as a whole is no credential, as DB_HOST and username do.
 func IsSetting(name string) bool { return slices.Contains([]hint{setting, webhook}, hintOf(name)) }
+
+// NamesVersion reports whether a name says that its value identifies a version, as GIT_SHA does.
+func NamesVersion(name string) bool {
+	return hintOf(name) == setting && versionName().MatchString(words(name))
+}
