@@ -18,6 +18,7 @@ var hidden = []string{
 func rules() []string {
 	list := []string{
 		"capability", "file", "network", "umount", "deny mount",
+		"deny network alg", "deny network vsock", // the kernel's cryptography, and the hypervisor
 		"signal receive", // the runtime may have any profile, and a sender's own profile decides whether it may send
 	}
 
