@@ -17,12 +17,15 @@ const maxLogged = 200
 type logged struct {
 	http.ResponseWriter
 	entry traffic.Access
+	// hijacked receives the connection when the HTTP server gives that up. Optional.
+	hijacked func(net.Conn)
 }
 
 func newLogged(w http.ResponseWriter, r *http.Request, host string, o origin) *logged {
 	// A query often holds a token, and everyone who may read logs would see it.
 	path, _, _ := strings.Cut(r.RequestURI, "?")
-	return &logged{w, traffic.Access{At: time.Now(), Client: o.client, Method: clip(r.Method), Host: clip(host), Path: clip(path)}}
+	entry := traffic.Access{At: time.Now(), Client: o.client, Method: clip(r.Method), Host: clip(host), Path: clip(path)}
+	return &logged{ResponseWriter: w, entry: entry}
 }
 
 // clip returns the beginning of a text. It is a copy, so that the log does not keep a long request in memory.
@@ -54,7 +57,11 @@ func (l *logged) Write(p []byte) (int, error) {
 // Hijack implements http.Hijacker.
 func (l *logged) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	l.entry.Status = http.StatusSwitchingProtocols
-	return http.NewResponseController(l.ResponseWriter).Hijack()
+	conn, buffered, err := http.NewResponseController(l.ResponseWriter).Hijack()
+	if err == nil && l.hijacked != nil {
+		l.hijacked(conn)
+	}
+	return conn, buffered, err
 }
 
 // Unwrap gives http.ResponseController access to the other methods of the writer.

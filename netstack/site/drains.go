@@ -15,6 +15,16 @@ import (
 // AwaitRequests returns when the requests that are now open at a pod's addresses have ended, or with the context's error. Later
 // requests don't count, nor do streams without an end, such as WebSockets.
 func (p *Process) AwaitRequests(ctx context.Context, pod []netip.Addr) error {
+	if len(pod) == 0 {
+		return nil
+	}
+	return p.drain(ctx, pod)
+}
+
+// AwaitEvictions returns when the process serves the last state, and has evicted the visitors that a maintenance excludes.
+func (p *Process) AwaitEvictions(ctx context.Context) error { return p.drain(ctx, nil) }
+
+func (p *Process) drain(ctx context.Context, pod []netip.Addr) error {
 	id, finished := p.drains.add(pod)
 	if finished == nil {
 		return nil
@@ -85,10 +95,18 @@ func (d *pendingDrains) list() map[uint64][]netip.Addr {
 	return maps.Clone(d.pods)
 }
 
+// ends returns the channels for which a drain waits.
+func (s *Server) ends(pod []netip.Addr) []<-chan struct{} {
+	if len(pod) == 0 {
+		return s.evictions()
+	}
+	return s.handler.attempts.ends(pod)
+}
+
 // runningDrains is the process's end of the drains.
 type runningDrains struct {
-	attempts *attempts
-	changed  func() // called when a drain has finished
+	ends    func(pod []netip.Addr) []<-chan struct{} // see [Server.ends]
+	changed func()                                   // called when a drain has finished
 	// cancels has an entry for each drain of the last order. Only set uses it.
 	cancels map[uint64]context.CancelFunc
 
@@ -109,16 +127,14 @@ func (d *runningDrains) set(ctx context.Context, pods map[uint64][]netip.Addr) {
 		if d.cancels[id] == nil {
 			waiting, cancel := context.WithCancel(ctx)
 			d.cancels[id] = cancel
-			go d.await(waiting, id, d.attempts.ends(pod))
+			go d.await(waiting, id, d.ends(pod))
 		}
 	}
 }
 
 func (d *runningDrains) await(ctx context.Context, id uint64, ends []<-chan struct{}) {
-	for _, ended := range ends {
-		if !wake.On(ctx, ended) {
-			return
-		}
+	if !awaitAll(ctx, ends) {
+		return
 	}
 
 	d.mu.Lock()

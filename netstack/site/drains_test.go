@@ -42,7 +42,7 @@ func TestADrainEndsWithTheRequestsThatWereOpen(t *testing.T) {
 		if err := p.Set(State{Sites: []Site{named("a", nil, to("/", "web"))}, Pods: w.web()}); err != nil {
 			t.Fatal(err)
 		}
-		if err := p.AwaitRequests(t.Context(), nil); err != nil {
+		if err := p.AwaitEvictions(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

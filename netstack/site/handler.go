@@ -2,6 +2,7 @@ package site
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -131,15 +132,27 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 
 	setForwarded(r, from)
 	v := visit{site: s.Key, route: &route, client: from.client, caller: from.caller, errorPage: s.ErrorPage}
-	if s.Maintenance.Excludes(v.client) {
-		h.serveMaintenance(w, r, s, v)
+
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	v.visitor = &visitor{site: s.Key, client: v.client, cancel: cancel}
+	if m := h.visitors.enter(v.visitor, s.Maintenance); m != nil {
+		h.serveMaintenance(w, r, m, v)
 		return
 	}
+	defer h.visitors.leave(v.visitor)
+
+	r = r.WithContext(ctx)
+	w.hijacked = func(conn net.Conn) { h.visitors.stream(v.visitor, conn) }
 	if route.Options == nil {
 		h.serve(w, r, v)
-		return
+	} else {
+		h.serveFiltered(w, r, v)
 	}
+}
 
+// serveFiltered answers a request whose route has options.
+func (h *handler) serveFiltered(w *logged, r *http.Request, v visit) {
 	ask := func(w http.ResponseWriter, r *http.Request, to routing.Forward) (*forward.Response, error) {
 		answer, a, err := h.ask(w, r, v.authentication(to))
 		if err == nil {
@@ -152,10 +165,10 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		passed = true
 		h.serve(w, r, v)
 	}
-	fromPod := from.caller != nil || h.cluster.Contains(from.client)
-	about := filter.Visit{Site: s.Name, Client: from.client, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: s.ErrorPage}
-	h.filters.Serve(w, r, route.Options, about, pass)
-	limited := route.Options.RateLimit != nil && w.entry.Status == http.StatusTooManyRequests
+	fromPod := v.caller != nil || h.cluster.Contains(v.client)
+	about := filter.Visit{Site: v.site.Name, Client: v.client, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: v.errorPage}
+	h.filters.Serve(w, r, v.route.Options, about, pass)
+	limited := v.route.Options.RateLimit != nil && w.entry.Status == http.StatusTooManyRequests
 	if passed || limited { // a flood must neither raise an alarm, nor hide failures among its requests
 		return
 	}

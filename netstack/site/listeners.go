@@ -44,9 +44,9 @@ func (e *portError) Error() string { return fmt.Sprintf("listen for %s: %v", e.p
 func (e *portError) Unwrap() error { return e.err }
 
 // listen takes the listeners of the previous server, and opens those that it lacks. If one port can't be opened, it returns the other
-// and a *portError. If neither can, the error is errNoPort.
-func listen(cfg Config) (listeners, error) {
-	l, err := inherit(cfg.Socket)
+// and a *portError. If neither can, the error is errNoPort. attach receives the connection to the previous server.
+func listen(cfg Config, attach func(net.Conn)) (listeners, error) {
+	l, err := inherit(cfg.Socket, attach)
 	if err != nil {
 		l.close()
 		l = listeners{}
@@ -87,19 +87,20 @@ func awaitPort(ctx context.Context, address netip.AddrPort) error {
 	return nil
 }
 
-func inherit(socket string) (l listeners, err error) {
+func inherit(socket string, attach func(net.Conn)) (l listeners, err error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket})
 	if err != nil {
 		return l, err
 	}
-	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(takeTime))
 	for i := range l {
 		if l[i], err = receive(conn); err != nil {
-			break
+			conn.Close()
+			return l, err
 		}
 	}
-	return l, err
+	attach(conn)
+	return l, nil
 }
 
 func receive(conn *net.UnixConn) (net.Listener, error) {
@@ -136,22 +137,22 @@ func openDoor(socket string) (*net.UnixListener, error) {
 	return door, nil
 }
 
-// offer waits for a successor at a door, and returns errReplaced when it has sent the listeners. It closes the door.
-// Only a process of the user owner gets them.
-func (l listeners) offer(ctx context.Context, door *net.UnixListener, owner int) error {
+// offer waits for a successor at a door, and returns its connection and errReplaced when it has sent the listeners.
+// It closes the door. Only a process of the user owner gets them.
+func (l listeners) offer(ctx context.Context, door *net.UnixListener, owner int) (net.Conn, error) {
 	defer door.Close()
 	defer context.AfterFunc(ctx, func() { door.Close() })()
 	for {
 		conn, err := door.AcceptUnix()
 		if err != nil {
-			return ignoreClosed(err)
+			return nil, ignoreClosed(err)
 		}
 		other, err := credentials(conn)
 		sent := err == nil && int(other.Uid) == owner && send(conn, l[0]) == nil && send(conn, l[1]) == nil
-		conn.Close()
 		if sent {
-			return errReplaced
+			return conn, errReplaced
 		}
+		conn.Close()
 	}
 }
 

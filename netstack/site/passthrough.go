@@ -95,17 +95,26 @@ func (h *handler) passThrough(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if o := v.route.Options; o != nil && len(o.Allow) > 0 && !o.Allow.Contains(v.client) {
 		return nil, errors.New("the client's address has no access")
 	}
-	if s.Maintenance.Excludes(v.client) {
-		return nil, errors.New("the site is down for maintenance")
+
+	ctx, cancel := context.WithCancelCause(hello.Context())
+	defer cancel(nil)
+	v.visitor = &visitor{site: s.Key, client: v.client, cancel: cancel, isStream: true}
+	if h.visitors.enter(v.visitor, s.Maintenance) != nil {
+		return nil, errMaintenance
 	}
 
-	pod, err := h.connect(hello.Context(), v)
+	pod, err := h.connect(ctx, v)
 	if err != nil {
+		h.visitors.leave(v.visitor)
 		return nil, err
 	}
 	c.detached.Store(true)
 	_ = c.Conn.SetDeadline(time.Time{}) // that of the handshake
-	go splice(c.Conn, pod, recorded)
+	h.visitors.stream(v.visitor, c.Conn)
+	go func() {
+		defer h.visitors.leave(v.visitor)
+		splice(c.Conn, pod, recorded)
+	}()
 	return nil, errPassedThrough
 }
 

@@ -39,6 +39,7 @@ type pods struct {
 	callers  atomic.Pointer[callers]
 	client   forward.Client
 	attempts attempts
+	visitors visitors
 	changes  broadcast // of the results of endpoints and traits
 	outcomes outcomes
 	breakers breakers
@@ -59,7 +60,8 @@ type visit struct {
 	client    netip.Addr    // the visitor's address, which selects the pod of a service with affinity
 	caller    *Caller       // nil unless the site is internal
 	errorPage *routing.Page // may be nil
-	isLogin   bool          // it goes to the service of forward authentication, which admits the site's calls
+	visitor   *visitor
+	isLogin   bool // it goes to the service of forward authentication, which admits the site's calls
 }
 
 func (v visit) key() routeKey { return routeKey{v.site, v.route.Path} }
@@ -75,6 +77,10 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	p.requests.Add(1)
 	began := p.now()
 	answer, a, err := p.ask(w, r, v)
+	if err != nil && errors.Is(context.Cause(r.Context()), errMaintenance) {
+		filter.Fail(w, r, v.errorPage, http.StatusServiceUnavailable, errMaintenance.Error())
+		return
+	}
 
 	failed := err == nil && isServerError(answer.StatusCode)
 	if err != nil {
@@ -100,6 +106,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	defer p.attempts.end(a)
 	if isEndless(answer.Response) {
 		p.attempts.end(a) // no drain waits for it
+		p.visitors.stream(v.visitor, nil)
 	}
 
 	err = answer.Relay()

@@ -50,7 +50,7 @@ func NewProcess(start func() *exec.Cmd, cfg Settings, log *slog.Logger) *Process
 	return &Process{start: start, cfg: cfg, log: log, news: make(chan struct{}, 1)}
 }
 
-// Set sets the sites to serve. Open requests continue. The caller must not change the state afterwards.
+// Set sets the sites to serve. The caller must not change the state afterwards.
 func (p *Process) Set(s State) error {
 	raw, err := json.Marshal(s)
 	if err != nil {
@@ -192,8 +192,9 @@ func (p *Process) feed(ctx context.Context, in *os.File, ended <-chan struct{}) 
 	recheck := time.NewTicker(listenAgain)
 	defer recheck.Stop()
 	for {
+		drains := p.drains.list() // first, so that no drain comes with a state from before it
 		state, wanted := p.current()
-		next, err := json.Marshal(order{state, p.drains.list()})
+		next, err := json.Marshal(order{state, drains})
 		if err != nil {
 			return err
 		}

@@ -51,6 +51,7 @@ type Server struct {
 	nudged  chan struct{} // holds one signal: the sites have changed
 	// conns, requests and backlogs limit all clients together.
 	conns, requests, backlogs *lobby.Lobby
+	predecessor               predecessor
 	// confine gives up the privileges of the process. It is nil if the server shares its process with others.
 	confine func() error
 	// confined says that confine was called, so the ports can't be opened again. Only Run uses it.
@@ -84,9 +85,10 @@ func New(cfg Config) (*Server, error) {
 	}, nil
 }
 
-// Set sets the sites to serve. Open requests continue.
+// Set sets the sites to serve. Open requests continue, unless a maintenance excludes their visitors.
 func (s *Server) Set(sites []Site) {
 	s.handler.table.Store(newTable(sites))
+	s.closeSites(sites)
 	s.handler.breakers.prune(sites, s.handler.withFallback)
 	s.handler.sleepers.prune(s.handler.now())
 	failover{&s.handler.pods}.review()
@@ -210,7 +212,7 @@ func (s *Server) keptPrivileges() error {
 
 // serve serves the ports until the context ends or there are no sites.
 func (s *Server) serve(ctx context.Context) error {
-	ports, missing := listen(s.cfg)
+	ports, missing := listen(s.cfg, s.predecessor.attach)
 	if errors.Is(missing, errNoPort) {
 		return missing
 	}
@@ -238,11 +240,20 @@ func (s *Server) serve(ctx context.Context) error {
 	if taken, ok := errors.AsType[*portError](missing); ok && !s.confined {
 		g.Go(func() error { return awaitPort(serving, taken.address) })
 	}
-	g.Go(func() error { return ports.offer(serving, door, owner) })
+	var successor net.Conn
+	g.Go(func() (err error) {
+		successor, err = ports.offer(serving, door, owner)
+		return err
+	})
 	s.untilIdle(serving)
 	stop()
 	ports.close()
-	if err = g.Wait(); errors.Is(err, errReplaced) {
+	err = g.Wait()
+	if successor != nil {
+		defer successor.Close()
+		go s.obeySuccessor(ctx, successor)
+	}
+	if errors.Is(err, errReplaced) {
 		// Closing an idle connection can fail a request that is on its way. So ask busy clients to leave first.
 		s.handler.leaving.Store(true)
 		s.untilEmpty(ctx, drainTime)
@@ -278,9 +289,10 @@ func (s *Server) newHTTPServer() *http.Server {
 	}
 }
 
-// untilEmpty waits until all connections have ended, at most for the given time.
+// untilEmpty waits until all connections have ended, also those of a predecessor, at most for the given time.
 func (s *Server) untilEmpty(ctx context.Context, most time.Duration) {
-	for end := time.Now().Add(most); s.conns.Len() > 0 && ctx.Err() == nil && time.Now().Before(end); {
+	isBusy := func() bool { return s.conns.Len() > 0 || s.predecessor.lingers() }
+	for end := time.Now().Add(most); isBusy() && ctx.Err() == nil && time.Now().Before(end); {
 		time.Sleep(100 * time.Millisecond)
 	}
 }

@@ -73,7 +73,8 @@ type servicePort struct {
 // order is one update from the peer to the process.
 type order struct {
 	State
-	// Drains holds the addresses of the pods for whose open requests the peer waits, by the ID of the drain.
+	// Drains holds the addresses of the pods for whose open requests the peer waits, by the ID of the drain. A drain
+	// without addresses waits for the evictions.
 	Drains map[uint64][]netip.Addr `json:",omitempty"`
 }
 
