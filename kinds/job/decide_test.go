@@ -103,6 +103,12 @@ func TestTheCourseOfARun(t *testing.T) {
 func TestWhatBeginsAndEndsRuns(t *testing.T) {
 	edited, requested := func(s *state) { s.Revision = 2 }, func(s *state) { s.Requests = 1 }
 	restoring := func(s *state) { s.Restore = workload.Restore{Parts: []string{"r1", "volume/data"}} }
+	paused := func(change func(*state)) func(*state) {
+		return func(s *state) {
+			change(s)
+			s.Paused = true
+		}
+	}
 	hourly := func(late time.Duration, path, value string) func(*state) {
 		return func(s *state) {
 			s.Spec["spec.schedule"], s.Spec[path] = api.Str(fmt.Sprint(now.Add(-late).Minute(), " * * * *")), api.Str(value)
@@ -128,6 +134,9 @@ func TestWhatBeginsAndEndsRuns(t *testing.T) {
 		{"or replaces", "a running", hourly(0, "spec.overlap", "replace"), "a replaced, 20300101t1200 queued, -a-0, in 59m30s"},
 		{"a missed one is made up for", "", hourly(time.Hour/2, "spec.missed", "once"), "20300101t1130 running, +20300101t1130-0, in 29m30s"},
 		{"or not", "", hourly(time.Hour/2, "spec.missed", "skip"), "in 29m30s"},
+		{"a paused schedule", "", paused(hourly(0, "spec.overlap", "skip")), ""},
+		{"drops its queue", "a running, 20300101t1100 queued", paused(hourly(0, "spec.overlap", "queue")), "a running, 20300101t1100 replaced"},
+		{"and takes requests", "", paused(requested), "run1 running, +run1-0"},
 	} {
 		s := jobWith(nil, tt.runs, pods{})
 		if tt.runs != "" {
@@ -163,5 +172,17 @@ func TestAJobStaysCompletedOnACutOffMachine(t *testing.T) {
 		if got := phase(of); got != want {
 			t.Errorf("with %s, its phase is %q", field, got)
 		}
+	}
+}
+
+func TestAResumedScheduleMakesUpForNothing(t *testing.T) {
+	s := jobWith(api.Fields{"spec.schedule": `"30 * * * *"`}, "", pods{})
+	s.Last = decide(s, now.Add(-3*time.Hour)).Status
+	s.Paused = true
+	s.Last = decide(s, now.Add(-3*time.Hour)).Status
+
+	s.Paused = false
+	if got, want := describeResult(decide(s, now)), "in 29m30s"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

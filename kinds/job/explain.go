@@ -29,7 +29,7 @@ func explainer() lifecycle.Explainer {
 			{Code: runSkipped, Means: "The last scheduled time got no run. It is a warning if a run without a deadline has held up a time, " +
 				"and has lasted 10 minutes and three times as long as the longest recent successful run, or 2 hours if there is none."},
 			{Code: runsReplaced, Means: "The last two runs did not finish, because the next run replaced each of them."},
-			{Code: scheduleIgnored, Means: "The job has a schedule, but manual is set."},
+			{Code: scheduleIgnored, Means: "The job has a schedule, but manual is set, or `peer stop` has paused it."},
 		}, finding.Retired("`peer logs` shows a run's output.", "WorkInBackground")...),
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			o := of.Object
@@ -71,7 +71,13 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) (clauses []string) {
 	return clauses
 }
 
+// isPaused reports whether a job has a schedule that a person has paused.
+func isPaused(o *lifecycle.Object) bool { return specOf(o).HasSchedule() && o.Fields.Bool(FieldPaused) }
+
 func phase(of lifecycle.Subject) string {
+	if of.Eval.Verdict == lifecycle.Converged && isPaused(of.Object) {
+		return api.TargetStopped
+	}
 	if of.Eval.Verdict == lifecycle.Converged && Completed(of.Object) {
 		return "completed"
 	}

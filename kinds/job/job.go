@@ -20,6 +20,12 @@ const FieldRun = "lifecycle.run"
 // FieldCancel lists the runs that people have canceled last.
 const FieldCancel = "lifecycle.cancel"
 
+// FieldPaused pauses the schedule.
+const FieldPaused = "lifecycle.schedulePaused"
+
+// PausedSince is the feature level that all machines need for [FieldPaused].
+const PausedSince = features.Privacy
+
 // FieldInherited is the revision of a fork's job that counts as run.
 const FieldInherited = "lifecycle.inherited"
 
@@ -93,6 +99,8 @@ var own = podset.Own{
 	{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady}, Doc: "The job's target."},
 	{Path: FieldRun, Type: api.TypeInt, Doc: "A counter that `peer job run` increments."},
 	{Path: FieldCancel, Type: api.TypeStrings, Doc: "The runs that `peer job cancel` has ended last."},
+	{Path: FieldPaused, Type: api.TypeBool, Since: PausedSince,
+		Doc: "Whether the schedule starts no runs. No run makes up for those times. `peer stop` sets it, and `peer start` removes it."},
 	{Path: FieldInherited, Type: api.TypeInt, Since: features.Forks,
 		Doc: "The revision whose run succeeds without a pod, since the data of a fork has its result. `peer fork` writes it."},
 	fieldRestore,

@@ -31,6 +31,10 @@ func unkeptSchedule(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding 
 	next, skipped := status.Next(), status.Skipped()
 	f := finding.Finding{Severity: finding.Warning, Effect: fmt.Sprintf("%s misses its schedule", o.Key)}
 	switch {
+	case isPaused(o):
+		f.Code, f.Severity, f.Intended = scheduleIgnored, finding.Notice, true
+		f.Sentence = fmt.Sprintf("%s does not follow its schedule, because it is stopped", o.Key)
+		f.Remedy = finding.Run("Resume the schedule with %s.", "peer start "+o.Key.String())
 	case specOf(o).Manual():
 		f.Code, f.Severity, f.Intended = scheduleIgnored, finding.Notice, true
 		f.Sentence = fmt.Sprintf("%s does not follow its schedule, because spec.manual is set", o.Key)
@@ -111,7 +115,7 @@ func whySkipped(o *lifecycle.Object) string {
 func neverFinished(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	const enough = 2
 	closed := slices.DeleteFunc(runsIn(statusOf(o)), run.open)
-	if len(closed) < enough || specOf(o).Overlap() != "replace" || !specOf(o).HasSchedule() {
+	if len(closed) < enough || specOf(o).Overlap() != "replace" || !specOf(o).HasSchedule() || isPaused(o) {
 		return nil
 	}
 	latest := closed[len(closed)-enough:]

@@ -54,6 +54,10 @@ type timetable struct {
 
 // queueScheduled adds one run for the scheduled times that have come, unless the spec says to skip them.
 func queueScheduled(s state, runs []run, c *clock) ([]run, timetable) {
+	if s.Paused {
+		return dropScheduled(runs), timetable{}
+	}
+
 	times := scheduleOf(s.Spec)
 	if s.Spec.Manual() || times.Next(c.now).IsZero() {
 		return runs, timetable{}
@@ -75,6 +79,17 @@ func queueScheduled(s state, runs []run, c *clock) ([]run, timetable) {
 	}
 	c.reached(t.next)
 	return runs, t
+}
+
+// dropScheduled closes the scheduled runs that have not begun.
+func dropScheduled(runs []run) []run {
+	runs = slices.Clone(runs)
+	for i, r := range runs {
+		if _, err := time.Parse(scheduledName, r.name); err == nil && r.state == Queued {
+			runs[i].state = Replaced
+		}
+	}
+	return runs
 }
 
 // skips reports whether a scheduled time that is this late gets no run.

@@ -37,6 +37,8 @@ type reads struct {
 	// Requests counts the runs that people have asked for, and Canceled names those that they have canceled last.
 	Requests int64    `path:"lifecycle.run"`
 	Canceled []string `path:"lifecycle.cancel"`
+	// Paused says that a person has paused the schedule.
+	Paused bool `path:"lifecycle.schedulePaused"`
 	// Inherited is the revision that needs no pod.
 	Inherited int64 `path:"lifecycle.inherited"`
 	derived

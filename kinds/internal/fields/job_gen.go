@@ -43,6 +43,8 @@ func (v JobLifecycle) Run() int64                 { return api.Fields(v).Int("li
 func (v JobLifecycle) HasRun() bool               { return api.Fields(v).Has("lifecycle.run") }
 func (v JobLifecycle) Cancel() []string           { return api.Fields(v).Strings("lifecycle.cancel") }
 func (v JobLifecycle) HasCancel() bool            { return api.Fields(v).Has("lifecycle.cancel") }
+func (v JobLifecycle) SchedulePaused() bool       { return api.Fields(v).Bool("lifecycle.schedulePaused") }
+func (v JobLifecycle) HasSchedulePaused() bool    { return api.Fields(v).Has("lifecycle.schedulePaused") }
 func (v JobLifecycle) Inherited() int64           { return api.Fields(v).Int("lifecycle.inherited") }
 func (v JobLifecycle) HasInherited() bool         { return api.Fields(v).Has("lifecycle.inherited") }
 func (v JobLifecycle) Restore() []string          { return api.Fields(v).Strings("lifecycle.restore") }
