@@ -171,6 +171,8 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 			delete(f, "spec."+name)
 		}
 		fitTogether(t, f, "spec")
+	case "MaintenanceMode":
+		f["spec.admit"], f["spec.except"] = api.List("192.0.2.7"), api.List("admin")
 	case "Alert":
 		clear(f) // nearly every field has a form of its own
 		f["spec.ntfy"], f["spec.for"] = api.Str("${secret/alerts:url}"), api.Duration(1e6*drawMillis(t))

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/machine"
+	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
@@ -34,6 +35,7 @@ var All = func() []lifecycle.Kind {
 		exemption.Kind(),
 		job.Kind(),
 		machine.Kind(),
+		maintenancemode.Kind(),
 		namespace.Kind(),
 		pod.Kind(),
 		pool.Kind(),

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/policy"
@@ -56,9 +57,10 @@ type Follower struct {
 	errorPages    errorPages
 	healthCheck   healthCheck
 	failovers     quickFailovers
-	passingLogins map[api.Key]bool // see [passingLogins]
-	siteFilter    namespaceFilter  // keeps the sites out of served whose certificates this machine may not have
-	inStep        bool             // the kernel's table is known to match the directory
+	passingLogins map[api.Key]bool                 // see [passingLogins]
+	closed        map[api.Key]*routing.Maintenance // see [closedByProjects]
+	siteFilter    namespaceFilter                  // keeps the sites out of served whose certificates this machine may not have
+	inStep        bool                             // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time
 	// leaving and departed list the pods that have left a service, and those that are gone, until their flows are forgotten.
 	leaving, departed []netip.Addr
@@ -226,6 +228,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 			s.read(c.Changes)
 		}
 		f.passingLogins = passingLogins(c.Cluster(nil), f.served)
+		f.closed = closedByProjects(c.Cluster(nil), f.served)
 		unneeded := f.stopping.review(f.updatePod)
 		f.readKeptPorts(c.Cluster(nil))
 		f.change.GoneServices = append(f.change.GoneServices, unneeded...)

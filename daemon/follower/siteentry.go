@@ -30,7 +30,7 @@ func siteEntry(o *lifecycle.Object) site.Site {
 			Default: f.Bool("spec.tls.default"), Passthrough: f.Bool("spec.tls.passthrough"),
 		},
 
-		Maintenance: sitekind.MaintenanceOf(f), ProxyProtocol: f.Bool("spec.proxyProtocol"), HealthCheck: f.Bool("spec.healthCheck.enabled"),
+		Maintenance: sitekind.OwnMaintenance(f), ProxyProtocol: f.Bool("spec.proxyProtocol"), HealthCheck: f.Bool("spec.healthCheck.enabled"),
 	}
 	if e.HealthCheck {
 		e.ShutdownDelay = cmp.Or(f.Duration("spec.healthCheck.shutdownDelay"), defaultShutdownDelay)

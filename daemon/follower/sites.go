@@ -97,6 +97,7 @@ func (f *Follower) sitesLocked() []site.Site {
 	for i, s := range list {
 		list[i] = secretValues{f.secrets, f.cfg.Secret}.fill(s, f.passingLogins[s.Key])
 		list[i].ErrorPage = f.errorPages.pages[s.Key]
+		list[i].Maintenance = cmp.Or(s.Maintenance, f.closed[s.Key])
 	}
 	return list
 }

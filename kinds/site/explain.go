@@ -101,7 +101,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 			list[i].Severity = finding.Critical
 		}
 	}
-	list = duringMaintenance(of.Object, append(list, unmetNeeds(s, of.Object)...))
+	list = duringMaintenance(s.Cluster, of.Object, append(list, unmetNeeds(s, of.Object)...))
 	list = slices.Concat(list, missingErrorPage(s, of.Object), recordFindings(s, of.Object))
 	list = slices.Concat(list, orderFindings(of.Object), literalPaths(key, of.Object.Fields), withoutShare(of.Object))
 	return slices.Concat(list, takenHosts(s, of.Object), shadowedRoutes(of.Object), reachFindings(s, of.Object))
@@ -201,7 +201,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		return servicekind.WithHolders(s, o, f)
 	}
 
-	if o.Fields.Bool(FieldMaintenance) {
+	if MaintenanceOf(s.Cluster, o) != nil {
 		f.Severity, f.Intended = finding.Notice, true
 	}
 	for _, e := range ends(o.Fields) {

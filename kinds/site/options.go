@@ -3,7 +3,6 @@ package site
 import (
 	"cmp"
 	"maps"
-	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -96,16 +95,7 @@ func reserved(f api.Fields) (names []string) {
 }
 
 // Ranges returns the addresses in a field. An invalid entry matches no address.
-func Ranges(f api.Fields, path string) (list routing.Ranges) {
-	for _, text := range f.Strings(path) {
-		p, err := routing.ParseRange(text)
-		if err != nil {
-			p = netip.Prefix{}
-		}
-		list = append(list, p)
-	}
-	return list
-}
+func Ranges(f api.Fields, path string) routing.Ranges { return routing.ParseRanges(f.Strings(path)) }
 
 // asked returns the services that an auth asks about each request, as it writes them.
 func asked(f api.Fields, auth string) []string {

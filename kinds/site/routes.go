@@ -99,6 +99,9 @@ func ends(f api.Fields) (list []end) {
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields := api.Fields{}
 	maps.Copy(fields, servicekind.DerivePool(o, v))
+	if MaintenanceOf(v, o) != nil {
+		fields[derivedMaintenance] = "true"
+	}
 	if o.Select(fieldExternal).Has(fieldExternal) {
 		fields["pooled"] = "true" // so that the step gives the addresses back after spec.pool was removed
 	}

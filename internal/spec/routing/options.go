@@ -123,6 +123,18 @@ func (rs Ranges) Contains(a netip.Addr) bool {
 	return slices.ContainsFunc(rs, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
+// ParseRanges parses each text with [ParseRange]. An invalid one matches no address.
+func ParseRanges(texts []string) (list Ranges) {
+	for _, text := range texts {
+		p, err := ParseRange(text)
+		if err != nil {
+			p = netip.Prefix{}
+		}
+		list = append(list, p)
+	}
+	return list
+}
+
 // ParseRange parses a range in CIDR notation, or a single address.
 func ParseRange(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)

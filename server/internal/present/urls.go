@@ -117,6 +117,7 @@ func (s exposedService) selects(o *lifecycle.Object) bool {
 
 func (u *URLs) addSite(o *lifecycle.Object) {
 	origins := u.origins(o)
+	isClosed := site.MaintenanceOf(u.core.Cluster(nil), o) != nil
 	atRoot := map[api.Key]bool{} // their other paths say nothing new
 	for _, route := range site.Routes(o.Fields) {
 		reached := []api.Key{o.Key}
@@ -133,7 +134,7 @@ func (u *URLs) addSite(o *lifecycle.Object) {
 			atRoot[key] = route.Path == "/"
 			for _, origin := range origins {
 				u.byKey[key] = append(u.byKey[key], origin+route.Path)
-				u.closed[origin+route.Path] = o.Fields.Bool(site.FieldMaintenance)
+				u.closed[origin+route.Path] = isClosed
 			}
 		}
 	}

@@ -361,7 +361,7 @@ func TestCompletion(t *testing.T) {
 		"switch|web|s":       {"stopped"},
 		"switch|machine/m1|": {"ready", "drained", "deleted"},
 		"machine|drain|":     {"m1"},
-		"explain|m":          {"machines"},
+		"explain|m":          {"machines", "maintenancemodes"},
 	} {
 		o := execute(t, socket, typed{args: append([]string{"__complete"}, strings.Split(line, "|")...)})
 		lines := strings.Split(o.out, "\n")
