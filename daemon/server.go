@@ -61,6 +61,7 @@ func (d *Daemon) serverConfig() server.Config {
 		WakePod: d.sleeper.Wake, Entrances: d.mesh.Entrances, Trust: d.verifier.Snapshot,
 		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
 		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere,
+		EnforceMaintenance: d.follower.EnforceMaintenance,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.name(), d.runtime.Images())
 		},

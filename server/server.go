@@ -112,6 +112,8 @@ type Config struct {
 	Accesses *traffic.AccessLog
 	// AwaitRequests returns when the requests that those sites have open at a pod have ended. Optional.
 	AwaitRequests func(ctx context.Context, podID string) error
+	// EnforceMaintenance returns when those sites follow the core's state, and have evicted the visitors that a maintenance excludes.
+	EnforceMaintenance func(context.Context) error
 	// WakePod wakes a pod of this machine, and returns when it serves, or with onlyStart when it runs. Optional.
 	WakePod func(ctx context.Context, podID string, onlyStart bool) error
 	// Logs has the output of this machine's pods, also of those that have ended. Without it, a merged stream lacks this machine.

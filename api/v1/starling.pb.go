@@ -11515,6 +11515,143 @@ func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
 	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
+type AwaitMaintenanceRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // a site, or only the namespace of a project
+	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	Admit         []string               `protobuf:"bytes,3,rep,name=admit,proto3" json:"admit,omitempty"`
+	OnlySites     bool                   `protobuf:"varint,4,opt,name=only_sites,json=onlySites,proto3" json:"only_sites,omitempty"` // the project gets no MaintenanceMode, since a peer is too old for that
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitMaintenanceRequest) Reset() {
+	*x = AwaitMaintenanceRequest{}
+	mi := &file_starling_proto_msgTypes[150]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitMaintenanceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitMaintenanceRequest) ProtoMessage() {}
+
+func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[150]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitMaintenanceRequest.ProtoReflect.Descriptor instead.
+func (*AwaitMaintenanceRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{150}
+}
+
+func (x *AwaitMaintenanceRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *AwaitMaintenanceRequest) GetOn() bool {
+	if x != nil {
+		return x.On
+	}
+	return false
+}
+
+func (x *AwaitMaintenanceRequest) GetAdmit() []string {
+	if x != nil {
+		return x.Admit
+	}
+	return nil
+}
+
+func (x *AwaitMaintenanceRequest) GetOnlySites() bool {
+	if x != nil {
+		return x.OnlySites
+	}
+	return false
+}
+
+// The switch is in force unless replaced, isolated or unconfirmed is set.
+type AwaitMaintenanceResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Replaced      bool                   `protobuf:"varint,1,opt,name=replaced,proto3" json:"replaced,omitempty"`      // another change has replaced the switch
+	Isolated      bool                   `protobuf:"varint,2,opt,name=isolated,proto3" json:"isolated,omitempty"`      // this machine reaches at most half of the voters
+	Unconfirmed   []string               `protobuf:"bytes,3,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // the machines that are not silent and have not confirmed, each as "NAME: REASON"
+	Silent        []string               `protobuf:"bytes,4,rep,name=silent,proto3" json:"silent,omitempty"`           // the silent machines, which follow once they are back
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitMaintenanceResponse) Reset() {
+	*x = AwaitMaintenanceResponse{}
+	mi := &file_starling_proto_msgTypes[151]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitMaintenanceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitMaintenanceResponse) ProtoMessage() {}
+
+func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[151]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitMaintenanceResponse.ProtoReflect.Descriptor instead.
+func (*AwaitMaintenanceResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{151}
+}
+
+func (x *AwaitMaintenanceResponse) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
+}
+
+func (x *AwaitMaintenanceResponse) GetIsolated() bool {
+	if x != nil {
+		return x.Isolated
+	}
+	return false
+}
+
+func (x *AwaitMaintenanceResponse) GetUnconfirmed() []string {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return nil
+}
+
+func (x *AwaitMaintenanceResponse) GetSilent() []string {
+	if x != nil {
+		return x.Silent
+	}
+	return nil
+}
+
 type WakePodRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PodId         string                 `protobuf:"bytes,1,opt,name=pod_id,json=podId,proto3" json:"pod_id,omitempty"`
@@ -11525,7 +11662,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11537,7 +11674,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11550,7 +11687,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{150}
+	return file_starling_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11575,7 +11712,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11587,7 +11724,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11600,7 +11737,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{151}
+	return file_starling_proto_rawDescGZIP(), []int{153}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -12640,7 +12777,18 @@ const file_starling_proto_rawDesc = "" +
 	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"-\n" +
 	"\x14AwaitRequestsRequest\x12\x15\n" +
 	"\x06pod_id\x18\x01 \x01(\tR\x05podId\"\x17\n" +
-	"\x15AwaitRequestsResponse\"F\n" +
+	"\x15AwaitRequestsResponse\"\x82\x01\n" +
+	"\x17AwaitMaintenanceRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
+	"\x05admit\x18\x03 \x03(\tR\x05admit\x12\x1d\n" +
+	"\n" +
+	"only_sites\x18\x04 \x01(\bR\tonlySites\"\x8c\x01\n" +
+	"\x18AwaitMaintenanceResponse\x12\x1a\n" +
+	"\breplaced\x18\x01 \x01(\bR\breplaced\x12\x1a\n" +
+	"\bisolated\x18\x02 \x01(\bR\bisolated\x12 \n" +
+	"\vunconfirmed\x18\x03 \x03(\tR\vunconfirmed\x12\x16\n" +
+	"\x06silent\x18\x04 \x03(\tR\x06silent\"F\n" +
 	"\x0eWakePodRequest\x12\x15\n" +
 	"\x06pod_id\x18\x01 \x01(\tR\x05podId\x12\x1d\n" +
 	"\n" +
@@ -12655,7 +12803,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\xee!\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\xcf\"\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -12698,7 +12846,8 @@ const file_starling_proto_rawDesc = "" +
 	"RoundTrips\x12\x1e.starling.v1.RoundTripsRequest\x1a\x1f.starling.v1.RoundTripsResponse\x12A\n" +
 	"\x06Doctor\x12\x1a.starling.v1.DoctorRequest\x1a\x1b.starling.v1.DoctorResponse\x12A\n" +
 	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12V\n" +
-	"\rAwaitRequests\x12!.starling.v1.AwaitRequestsRequest\x1a\".starling.v1.AwaitRequestsResponse\x12D\n" +
+	"\rAwaitRequests\x12!.starling.v1.AwaitRequestsRequest\x1a\".starling.v1.AwaitRequestsResponse\x12_\n" +
+	"\x10AwaitMaintenance\x12$.starling.v1.AwaitMaintenanceRequest\x1a%.starling.v1.AwaitMaintenanceResponse\x12D\n" +
 	"\aWakePod\x12\x1b.starling.v1.WakePodRequest\x1a\x1c.starling.v1.WakePodResponse\x12D\n" +
 	"\aAnalyze\x12\x1b.starling.v1.AnalyzeRequest\x1a\x1c.starling.v1.AnalyzeResponse\x12A\n" +
 	"\x06Verify\x12\x1a.starling.v1.VerifyRequest\x1a\x1b.starling.v1.VerifyResponse\x12D\n" +
@@ -12736,7 +12885,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 169)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 171)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -12890,31 +13039,33 @@ var file_starling_proto_goTypes = []any{
 	(*CanResponse)(nil),              // 149: starling.v1.CanResponse
 	(*AwaitRequestsRequest)(nil),     // 150: starling.v1.AwaitRequestsRequest
 	(*AwaitRequestsResponse)(nil),    // 151: starling.v1.AwaitRequestsResponse
-	(*WakePodRequest)(nil),           // 152: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 153: starling.v1.WakePodResponse
-	nil,                              // 154: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 155: starling.v1.Edit.FieldsEntry
-	nil,                              // 156: starling.v1.Object.FieldsEntry
-	nil,                              // 157: starling.v1.Object.StatusEntry
-	nil,                              // 158: starling.v1.Traffic.MissingEntry
-	nil,                              // 159: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 160: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 161: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 162: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 163: starling.v1.Finding.FiguresEntry
-	nil,                              // 164: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 165: starling.v1.StepCall.FieldsEntry
-	nil,                              // 166: starling.v1.StepCall.PreviousEntry
-	nil,                              // 167: starling.v1.StepResult.OutputsEntry
-	nil,                              // 168: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 169: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 170: starling.v1.ForkResponse.SettingsEntry
+	(*AwaitMaintenanceRequest)(nil),  // 152: starling.v1.AwaitMaintenanceRequest
+	(*AwaitMaintenanceResponse)(nil), // 153: starling.v1.AwaitMaintenanceResponse
+	(*WakePodRequest)(nil),           // 154: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 155: starling.v1.WakePodResponse
+	nil,                              // 156: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 157: starling.v1.Edit.FieldsEntry
+	nil,                              // 158: starling.v1.Object.FieldsEntry
+	nil,                              // 159: starling.v1.Object.StatusEntry
+	nil,                              // 160: starling.v1.Traffic.MissingEntry
+	nil,                              // 161: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 162: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 163: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 164: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 165: starling.v1.Finding.FiguresEntry
+	nil,                              // 166: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 167: starling.v1.StepCall.FieldsEntry
+	nil,                              // 168: starling.v1.StepCall.PreviousEntry
+	nil,                              // 169: starling.v1.StepResult.OutputsEntry
+	nil,                              // 170: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 171: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 172: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	154, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	156, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	155, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	157, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -12945,8 +13096,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	156, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	157, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	158, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	159, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	29,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	28,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -12960,7 +13111,7 @@ var file_starling_proto_depIdxs = []int32{
 	60,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	56,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	36,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	158, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	160, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	31,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	38,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -12992,7 +13143,7 @@ var file_starling_proto_depIdxs = []int32{
 	100, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	60,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 80: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	159, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	161, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	64,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	67,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 84: starling.v1.ExecStart.key:type_name -> starling.v1.Key
@@ -13001,7 +13152,7 @@ var file_starling_proto_depIdxs = []int32{
 	65,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	2,   // 88: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
 	2,   // 89: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	160, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	162, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	71,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 92: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	3,   // 93: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -13016,12 +13167,12 @@ var file_starling_proto_depIdxs = []int32{
 	90,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	2,   // 103: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	94,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	161, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	163, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	3,   // 106: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	2,   // 107: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	2,   // 108: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	2,   // 109: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	162, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	164, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	95,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	98,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	89,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -13029,24 +13180,24 @@ var file_starling_proto_depIdxs = []int32{
 	94,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	2,   // 116: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	2,   // 117: starling.v1.Finding.object:type_name -> starling.v1.Key
-	163, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	165, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	102, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	2,   // 120: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
 	100, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	100, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	3,   // 123: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	164, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	166, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	3,   // 125: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	107, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	2,   // 127: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	165, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	166, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	167, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	167, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	168, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	169, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	110, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	168, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	170, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	3,   // 133: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	3,   // 134: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	169, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	171, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	2,   // 136: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	2,   // 137: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	3,   // 138: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
@@ -13058,7 +13209,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 144: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
 	2,   // 145: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
 	133, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	170, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	172, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
 	8,   // 148: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 149: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
 	2,   // 150: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
@@ -13074,136 +13225,139 @@ var file_starling_proto_depIdxs = []int32{
 	145, // 160: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
 	3,   // 161: starling.v1.UsersResponse.view:type_name -> starling.v1.View
 	3,   // 162: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	119, // 163: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 164: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 165: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 166: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 167: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	25,  // 168: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	22,  // 169: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	24,  // 170: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	27,  // 171: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	33,  // 172: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	37,  // 173: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	47,  // 174: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	51,  // 175: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	53,  // 176: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	54,  // 177: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	61,  // 178: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	63,  // 179: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	63,  // 180: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	66,  // 181: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	69,  // 182: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	70,  // 183: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	73,  // 184: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	75,  // 185: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	77,  // 186: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	79,  // 187: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	142, // 188: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	143, // 189: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	146, // 190: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	148, // 191: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	81,  // 192: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	85,  // 193: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	82,  // 194: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	84,  // 195: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	88,  // 196: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	92,  // 197: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	96,  // 198: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	41,  // 199: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	44,  // 200: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	99,  // 201: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	101, // 202: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	150, // 203: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	152, // 204: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 205: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	114, // 206: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	112, // 207: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	106, // 208: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	109, // 209: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	81,  // 210: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	116, // 211: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	117, // 212: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	120, // 213: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	121, // 214: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	123, // 215: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	125, // 216: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	127, // 217: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	81,  // 218: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	81,  // 219: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	138, // 220: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	134, // 221: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	136, // 222: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	130, // 223: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	131, // 224: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	104, // 225: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 226: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 227: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 228: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 229: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	26,  // 230: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	23,  // 231: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 232: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	30,  // 233: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	34,  // 234: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	39,  // 235: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	49,  // 236: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	52,  // 237: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	32,  // 238: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	55,  // 239: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	62,  // 240: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	68,  // 241: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	68,  // 242: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	66,  // 243: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	69,  // 244: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	72,  // 245: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	74,  // 246: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	76,  // 247: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	78,  // 248: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	80,  // 249: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	144, // 250: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	144, // 251: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	147, // 252: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	149, // 253: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	87,  // 254: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	87,  // 255: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	83,  // 256: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	87,  // 257: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	91,  // 258: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	93,  // 259: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	97,  // 260: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	42,  // 261: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	45,  // 262: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	103, // 263: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	102, // 264: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	151, // 265: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	153, // 266: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 267: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	115, // 268: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	113, // 269: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	108, // 270: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	111, // 271: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	116, // 272: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	81,  // 273: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	118, // 274: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	81,  // 275: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	122, // 276: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	124, // 277: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	126, // 278: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	128, // 279: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	81,  // 280: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	81,  // 281: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	139, // 282: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	135, // 283: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	137, // 284: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	133, // 285: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	132, // 286: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	105, // 287: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	226, // [226:288] is the sub-list for method output_type
-	164, // [164:226] is the sub-list for method input_type
-	164, // [164:164] is the sub-list for extension type_name
-	164, // [164:164] is the sub-list for extension extendee
-	0,   // [0:164] is the sub-list for field type_name
+	2,   // 163: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
+	119, // 164: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 165: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 166: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 167: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 168: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	25,  // 169: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	22,  // 170: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	24,  // 171: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	27,  // 172: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	33,  // 173: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	37,  // 174: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	47,  // 175: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	51,  // 176: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	53,  // 177: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	54,  // 178: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	61,  // 179: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	63,  // 180: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	63,  // 181: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	66,  // 182: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	69,  // 183: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	70,  // 184: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	73,  // 185: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	75,  // 186: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	77,  // 187: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	79,  // 188: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	142, // 189: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	143, // 190: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	146, // 191: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	148, // 192: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	81,  // 193: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	85,  // 194: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	82,  // 195: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	84,  // 196: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	88,  // 197: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	92,  // 198: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	96,  // 199: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	41,  // 200: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	44,  // 201: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	99,  // 202: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	101, // 203: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	150, // 204: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	152, // 205: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	154, // 206: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 207: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	114, // 208: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	112, // 209: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	106, // 210: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	109, // 211: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	81,  // 212: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	116, // 213: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	117, // 214: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	120, // 215: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	121, // 216: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	123, // 217: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	125, // 218: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	127, // 219: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	81,  // 220: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	81,  // 221: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	138, // 222: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	134, // 223: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	136, // 224: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	130, // 225: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	131, // 226: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	104, // 227: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 228: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 229: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 230: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 231: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	26,  // 232: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	23,  // 233: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 234: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	30,  // 235: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	34,  // 236: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	39,  // 237: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	49,  // 238: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	52,  // 239: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	32,  // 240: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	55,  // 241: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	62,  // 242: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	68,  // 243: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	68,  // 244: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	66,  // 245: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	69,  // 246: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	72,  // 247: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	74,  // 248: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	76,  // 249: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	78,  // 250: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	80,  // 251: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	144, // 252: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	144, // 253: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	147, // 254: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	149, // 255: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	87,  // 256: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	87,  // 257: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	83,  // 258: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	87,  // 259: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	91,  // 260: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	93,  // 261: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	97,  // 262: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	42,  // 263: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	45,  // 264: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	103, // 265: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	102, // 266: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	151, // 267: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	153, // 268: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	155, // 269: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 270: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	115, // 271: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	113, // 272: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	108, // 273: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	111, // 274: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	116, // 275: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	81,  // 276: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	118, // 277: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	81,  // 278: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	122, // 279: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	124, // 280: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	126, // 281: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	128, // 282: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	81,  // 283: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	81,  // 284: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	139, // 285: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	135, // 286: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	137, // 287: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	133, // 288: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	132, // 289: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	105, // 290: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	228, // [228:291] is the sub-list for method output_type
+	165, // [165:228] is the sub-list for method input_type
+	165, // [165:165] is the sub-list for extension type_name
+	165, // [165:165] is the sub-list for extension extendee
+	0,   // [0:165] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -13218,7 +13372,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   169,
+			NumMessages:   171,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -118,6 +118,9 @@ const (
 	StarlingObserveProcedure = "/starling.v1.Starling/Observe"
 	// StarlingAwaitRequestsProcedure is the fully-qualified name of the Starling's AwaitRequests RPC.
 	StarlingAwaitRequestsProcedure = "/starling.v1.Starling/AwaitRequests"
+	// StarlingAwaitMaintenanceProcedure is the fully-qualified name of the Starling's AwaitMaintenance
+	// RPC.
+	StarlingAwaitMaintenanceProcedure = "/starling.v1.Starling/AwaitMaintenance"
 	// StarlingWakePodProcedure is the fully-qualified name of the Starling's WakePod RPC.
 	StarlingWakePodProcedure = "/starling.v1.Starling/WakePod"
 	// StarlingAnalyzeProcedure is the fully-qualified name of the Starling's Analyze RPC.
@@ -238,6 +241,9 @@ type StarlingClient interface {
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
 	// The pod's machine calls it before it sends the stop signal.
 	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
+	// AwaitMaintenance returns when the sites of all machines that answer enforce a switch of maintenance, or after 30 seconds.
+	// Call it at the peer that has written the switch.
+	AwaitMaintenance(context.Context, *v1.AwaitMaintenanceRequest) (*v1.AwaitMaintenanceResponse, error)
 	// WakePod wakes a sleeping pod of this machine, and returns when it serves.
 	// The machine of a pod that depends on it calls it before that pod starts.
 	WakePod(context.Context, *v1.WakePodRequest) (*v1.WakePodResponse, error)
@@ -540,6 +546,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("AwaitRequests")),
 			connect.WithClientOptions(opts...),
 		),
+		awaitMaintenance: connect.NewClient[v1.AwaitMaintenanceRequest, v1.AwaitMaintenanceResponse](
+			httpClient,
+			baseURL+StarlingAwaitMaintenanceProcedure,
+			connect.WithSchema(starlingMethods.ByName("AwaitMaintenance")),
+			connect.WithClientOptions(opts...),
+		),
 		wakePod: connect.NewClient[v1.WakePodRequest, v1.WakePodResponse](
 			httpClient,
 			baseURL+StarlingWakePodProcedure,
@@ -717,6 +729,7 @@ type starlingClient struct {
 	doctor           *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
 	observe          *connect.Client[v1.ObserveRequest, v1.Observations]
 	awaitRequests    *connect.Client[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse]
+	awaitMaintenance *connect.Client[v1.AwaitMaintenanceRequest, v1.AwaitMaintenanceResponse]
 	wakePod          *connect.Client[v1.WakePodRequest, v1.WakePodResponse]
 	analyze          *connect.Client[v1.AnalyzeRequest, v1.AnalyzeResponse]
 	verify           *connect.Client[v1.VerifyRequest, v1.VerifyResponse]
@@ -1061,6 +1074,15 @@ func (c *starlingClient) AwaitRequests(ctx context.Context, req *v1.AwaitRequest
 	return nil, err
 }
 
+// AwaitMaintenance calls starling.v1.Starling.AwaitMaintenance.
+func (c *starlingClient) AwaitMaintenance(ctx context.Context, req *v1.AwaitMaintenanceRequest) (*v1.AwaitMaintenanceResponse, error) {
+	response, err := c.awaitMaintenance.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // WakePod calls starling.v1.Starling.WakePod.
 func (c *starlingClient) WakePod(ctx context.Context, req *v1.WakePodRequest) (*v1.WakePodResponse, error) {
 	response, err := c.wakePod.CallUnary(ctx, connect.NewRequest(req))
@@ -1309,6 +1331,9 @@ type StarlingHandler interface {
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
 	// The pod's machine calls it before it sends the stop signal.
 	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
+	// AwaitMaintenance returns when the sites of all machines that answer enforce a switch of maintenance, or after 30 seconds.
+	// Call it at the peer that has written the switch.
+	AwaitMaintenance(context.Context, *v1.AwaitMaintenanceRequest) (*v1.AwaitMaintenanceResponse, error)
 	// WakePod wakes a sleeping pod of this machine, and returns when it serves.
 	// The machine of a pod that depends on it calls it before that pod starts.
 	WakePod(context.Context, *v1.WakePodRequest) (*v1.WakePodResponse, error)
@@ -1607,6 +1632,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("AwaitRequests")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingAwaitMaintenanceHandler := connect.NewUnaryHandlerSimple(
+		StarlingAwaitMaintenanceProcedure,
+		svc.AwaitMaintenance,
+		connect.WithSchema(starlingMethods.ByName("AwaitMaintenance")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingWakePodHandler := connect.NewUnaryHandlerSimple(
 		StarlingWakePodProcedure,
 		svc.WakePod,
@@ -1821,6 +1852,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingObserveHandler.ServeHTTP(w, r)
 		case StarlingAwaitRequestsProcedure:
 			starlingAwaitRequestsHandler.ServeHTTP(w, r)
+		case StarlingAwaitMaintenanceProcedure:
+			starlingAwaitMaintenanceHandler.ServeHTTP(w, r)
 		case StarlingWakePodProcedure:
 			starlingWakePodHandler.ServeHTTP(w, r)
 		case StarlingAnalyzeProcedure:
@@ -2032,6 +2065,10 @@ func (UnimplementedStarlingHandler) Observe(context.Context, *v1.ObserveRequest)
 
 func (UnimplementedStarlingHandler) AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.AwaitRequests is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) AwaitMaintenance(context.Context, *v1.AwaitMaintenanceRequest) (*v1.AwaitMaintenanceResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.AwaitMaintenance is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) WakePod(context.Context, *v1.WakePodRequest) (*v1.WakePodResponse, error) {

@@ -97,6 +97,8 @@ var table = map[string]rule{
 	"Observe":    machines("exchange findings"),
 	"Measure":    {callers: Manager, action: "reading a machine's measurements"},
 
+	"AwaitMaintenance": trusted("confirming a maintenance on another machine", Change, named),
+
 	"AwaitRequests": machines("wait for the requests of sites"),
 	"WakePod":       machines("wake a pod for one that depends on it"),
 
@@ -157,6 +159,7 @@ var ofManagers = map[string]string{
 	"ImportVolume":     "import data",
 	"LoadRelease":      "begin an upgrade",
 	"Backup":           "back up the cluster",
+	"AwaitMaintenance": "confirm a maintenance",
 	"CheckSecret":      "ask other machines for their secrets",
 }
 

@@ -109,6 +109,10 @@ func serverRules() []Rule {
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
 			"internal/data/destruction", "internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "kinds/features", "peer",
 		}},
+		{Of: "server/internal/maintenance", Own: []string{
+			"api", "api/v1", "internal/machine/sources", "internal/spec/routing", "internal/spec/wire", "kinds/maintenancemode",
+			"kinds/podset", "kinds/site", "lifecycle", "peer",
+		}},
 		{Of: "server/internal/oneoff", Own: []string{
 			"api", "internal/auth/access", "internal/diagnose/inspect", "internal/logs", "internal/machine/sources", "internal/spec/wire",
 			"kinds/job", "kinds/pod", "kinds/podset", "kinds/volume", "lifecycle", "peer",
