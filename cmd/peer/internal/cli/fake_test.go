@@ -55,6 +55,7 @@ type fake struct {
 	explain  func(*apiv1.ExplainRequest) (*apiv1.ExplainResponse, error)
 	top      func() (*apiv1.TopResponse, error)
 	can      func(*apiv1.CanRequest) (*apiv1.CanResponse, error)
+	confirm  func(*apiv1.AwaitMaintenanceRequest) (*apiv1.AwaitMaintenanceResponse, error)
 }
 
 func (f *fake) Can(_ context.Context, r *apiv1.CanRequest) (*apiv1.CanResponse, error) {

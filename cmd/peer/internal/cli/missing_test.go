@@ -172,10 +172,7 @@ func TestGetSuggestsAKindForAWordThatNamesNothing(t *testing.T) {
 	f.run(t, "get", "sitz").wantErr(t, exit.Error, "did you mean pod/sits?")
 }
 
-func TestStopOfAJobSaysWhatToDoInstead(t *testing.T) {
+func TestStopOfAJobWithoutAScheduleSaysWhatToDoInstead(t *testing.T) {
 	f := having(&fake{}, "job/nightly", "")
-	f.apply = func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
-		return nil, refusal(connect.CodeInvalidArgument, api.Errorf(api.SpecInvalid, "no such target"))
-	}
-	f.run(t, "stop", "job/nightly").wantErr(t, exit.Error, "no such target", "peer job cancel", "manual: true")
+	f.run(t, "stop", "job/nightly").wantErr(t, exit.Error, "no schedule", "peer job cancel")
 }

@@ -19,12 +19,14 @@ import (
 	"starling.dev/starling/cmd/peer/internal/takeover"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 )
 
 const deleteHelp = "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\n" +
-	"project/NAME stands for all objects of a project but its Namespace. `peer rollback project/NAME` restores them.\n\n" +
+	"project/NAME stands for all objects of a project but its Namespace. `peer rollback project/NAME` restores them.\n" +
+	"A project stays in maintenance unless its data goes too.\n\n" +
 	"A volume or a secret goes only if you name it, or add --with-data to a project or a file. The secret of a volume's\n" +
 	"backups goes only by its name. The command lists them and asks, except in a fork; without a terminal it needs --yes.\n" +
 	"For 24 hours, a rollback brings them back with their data, unless an admin has erased that with --now."
@@ -89,6 +91,8 @@ func deletions(ctx context.Context, c *command.Parts, args []string, from source
 		case slices.Contains(seen, key):
 		case holdsData(key) && !withData:
 			kept = append(kept, key.String())
+		case maintenancemode.Is(key) && !withData && !slices.Contains(inFiles, key):
+			c.Term.Say("note: the project stays in maintenance until `peer maintenance project/%s off`", key.Namespace)
 		default:
 			edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: client.KeyTo(key), Implied: holdsData(key)})
 		}

@@ -14,15 +14,21 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/site"
 )
 
-const maintenanceHelp = `Switch a site, or all sites of a project, to maintenance. Visitors then get 503 with Retry-After, and the site's
-errorPage if it has one. The pods keep running, certificates are still renewed, and the site raises no alarm.
-A project's internal sites keep serving.
+const maintenanceHelp = `Switch a site or a project to maintenance. Visitors then get 503 with Retry-After, and the site's errorPage if it
+has one. The pods keep running, certificates are still renewed, and the site raises no alarm. A project's maintenance
+also covers sites that come later. Its internal sites keep serving, and published ports stay open.
+
+The command returns when all machines that answer have switched. They end WebSockets and other streams at once, and
+give open requests 10 seconds. It exits with 8 if another change has replaced the switch, if a machine that is not
+silent has not confirmed it within 30 seconds, or if this machine reaches at most half of the voters.
 
 The switch is not in the files, so apply, deploy and rollback leave it alone. Each "on" replaces the earlier --admit
-and --retry-after. Behind a proxy, --admit needs the site's trustedProxies.
+and --retry-after. Switching a project resets the switches of its sites; switch a site afterwards to make it an
+exception. Behind a proxy, --admit needs the site's trustedProxies.
 
 For the maintenance of a machine, see "peer machine drain".`
 
@@ -37,17 +43,11 @@ func MaintenanceCommand(c *command.Parts) *cobra.Command {
 		Args:              maintenanceArgs,
 		ValidArgsFunction: c.Complete.MaintenanceArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			fields := api.Fields{}
-			if args[1] == "on" {
-				fields[site.FieldMaintenance] = api.Bool(true)
-			}
-			if cmd.Flags().Changed("admit") {
-				fields[site.FieldAdmit] = api.List(admit...)
-			}
+			s := maintenanceSwitch{on: args[1] == "on", admit: admit, retryAfter: site.DefaultRetryAfter}
 			if cmd.Flags().Changed("retry-after") {
-				fields[site.FieldRetryAfter] = api.Duration(retryAfter)
+				s.retryAfter = retryAfter
 			}
-			return switchMaintenance(cmd.Context(), c, args[0], fields)
+			return switchMaintenance(cmd.Context(), c, args[0], s)
 		},
 	}
 	cmd.Flags().StringSliceVar(&admit, "admit", nil, "let visitors from this `ADDRESS` or range reach the pods (may be repeated)")
@@ -66,58 +66,139 @@ func maintenanceArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// switchMaintenance gives the named sites these fields of the switch and no others, in one change set.
-func switchMaintenance(ctx context.Context, c *command.Parts, name string, fields api.Fields) error {
-	keys, err := sitesNamed(ctx, c, name)
+// maintenanceSwitch is the state that a command line asks for.
+type maintenanceSwitch struct {
+	on         bool
+	admit      []string
+	retryAfter time.Duration
+}
+
+// ofSite returns the edit that gives a site's own switch this state.
+func (s maintenanceSwitch) ofSite(key *apiv1.Key) *apiv1.Edit {
+	fields := api.Fields{}
+	if s.on {
+		fields = s.settings(site.FieldAdmit, site.FieldRetryAfter)
+		fields[site.FieldMaintenance] = api.Bool(true)
+	}
+	unset := slices.DeleteFunc([]string{site.FieldMaintenance, site.FieldAdmit, site.FieldRetryAfter}, fields.Has)
+	return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: key, MustExist: true, Fields: fields, Unset: unset}
+}
+
+func (s maintenanceSwitch) settings(admitPath, retryAfterPath string) api.Fields {
+	fields := api.Fields{retryAfterPath: api.Duration(s.retryAfter)}
+	if len(s.admit) > 0 {
+		fields[admitPath] = api.List(s.admit...)
+	}
+	return fields
+}
+
+// switchMaintenance switches the site or project with a name in one change set, and waits until that is in force.
+func switchMaintenance(ctx context.Context, c *command.Parts, name string, s maintenanceSwitch) error {
+	project, err := c.Keys.ProjectToChange(ctx, []string{name})
 	if err != nil {
 		return err
 	}
 
 	var edits []*apiv1.Edit
-	unset := slices.DeleteFunc([]string{site.FieldMaintenance, site.FieldAdmit, site.FieldRetryAfter}, fields.Has)
-	for _, key := range keys {
-		edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: key, MustExist: true, Fields: fields, Unset: unset})
+	wanted := &apiv1.AwaitMaintenanceRequest{On: s.on, Admit: s.admit}
+	if project != "" {
+		name, wanted.Key = "project/"+project, &apiv1.Key{Namespace: project}
+		edits, wanted.OnlySites, err = projectSwitch(ctx, c, project, s)
+	} else if wanted.Key, err = siteNamed(ctx, c, name); err == nil {
+		name = client.KeyOf(wanted.Key).String()
+		edits, err = siteSwitch(ctx, c, wanted.Key, s)
 	}
-	if len(fields) == 0 {
-		return c.Change(ctx, "end the maintenance", edits...)
+	if err != nil {
+		return err
 	}
 
-	err = c.Change(ctx, "begin maintenance", edits...)
-	if err == nil && !c.DryRun() {
-		if len(keys) == 1 {
-			name = client.KeyOf(keys[0]).String()
-		}
-		c.Term.Say("Visitors get 503 until `peer maintenance %s off`.", name)
+	note := "end the maintenance"
+	if s.on {
+		note = "begin maintenance"
 	}
-	return err
+	if len(edits) == 0 {
+		c.Term.Say("Nothing changes: %s is not in maintenance.", name)
+	} else if err := c.Change(ctx, note, edits...); err != nil {
+		return err
+	}
+	if c.DryRun() {
+		return nil
+	}
+
+	if err := confirmMaintenance(ctx, c, name, wanted); err != nil {
+		return err
+	}
+	if s.on {
+		c.Term.Say("Visitors get 503 until `peer maintenance %s off`.", name)
+		tellOpenPorts(ctx, c, wanted.Key.GetNamespace())
+	}
+	return nil
 }
 
-// sitesNamed returns the sites for visitors of the project with a name, or else the site with that name.
-func sitesNamed(ctx context.Context, c *command.Parts, name string) ([]*apiv1.Key, error) {
-	project, err := c.Keys.ProjectToChange(ctx, []string{name})
+// projectSwitch returns the edits that switch a project. onlySites says that they switch only its present sites, since a peer is too
+// old for more.
+func projectSwitch(ctx context.Context, c *command.Parts, project string, s maintenanceSwitch) (
+	edits []*apiv1.Edit, onlySites bool, err error,
+) {
+	objects, err := c.Keys.ObjectsIn(ctx, project, "spec.internal", "lifecycle")
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	if project == "" {
-		key, err := siteNamed(ctx, c, name)
-		return []*apiv1.Key{key}, err
-	}
-
-	sites, err := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Site", Namespace: project})
+	old, err := peerBelow(ctx, c, maintenancemode.Since)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
+	onlySites = s.on && old != ""
+	writesMode := s.on && old == ""
 
-	var keys []*apiv1.Key
-	for _, o := range sites.GetObjects() {
-		if !o.GetDeleting() && !site.IsInternal(o.GetFields()) {
-			keys = append(keys, o.GetKey())
+	hasSite := false
+	for _, o := range objects {
+		key, f := client.KeyOf(o.GetKey()), api.Fields(o.GetFields())
+		switch {
+		case o.GetDeleting():
+		case maintenancemode.Is(key) && !(writesMode && key == maintenancemode.Key(project)):
+			edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: o.GetKey()})
+		case site.Is(key) && !site.IsInternal(f):
+			hasSite = true
+			if onlySites {
+				edits = append(edits, s.ofSite(o.GetKey()))
+			} else if f.Bool(site.FieldMaintenance) {
+				edits = append(edits, maintenanceSwitch{}.ofSite(o.GetKey()))
+			}
 		}
 	}
-	if len(keys) == 0 {
-		return nil, fmt.Errorf("the project %s has no site for visitors; `peer stop %[1]s` stops its apps", project)
+
+	switch {
+	case onlySites && !hasSite:
+		return nil, false, fmt.Errorf("the project %s has no site for visitors; `peer stop %[1]s` stops its apps", project)
+	case onlySites:
+		c.Term.Say("warning: sites that come later stay open, since the peer of %s is too old; run `peer upgrade`", old)
+	case writesMode:
+		if !hasSite {
+			c.Term.Say("note: the project %s has no site for visitors yet; `peer stop %[1]s` stops its apps", project)
+		}
+		fields := s.settings(maintenancemode.FieldAdmit, maintenancemode.FieldRetryAfter)
+		edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: client.KeyTo(maintenancemode.Key(project)), Fields: fields})
 	}
-	return keys, nil
+	return edits, onlySites, nil
+}
+
+// siteSwitch returns the edits that switch one site. To open it, they also make it an exception to its project's maintenance.
+func siteSwitch(ctx context.Context, c *command.Parts, key *apiv1.Key, s maintenanceSwitch) ([]*apiv1.Edit, error) {
+	edits := []*apiv1.Edit{s.ofSite(key)}
+	if s.on {
+		return edits, nil
+	}
+
+	objects, err := c.Keys.ObjectsIn(ctx, key.GetNamespace(), maintenancemode.FieldExcept)
+	for _, o := range objects {
+		open := api.Fields(o.GetFields()).Strings(maintenancemode.FieldExcept)
+		if maintenancemode.Is(client.KeyOf(o.GetKey())) && !o.GetDeleting() && !slices.Contains(open, key.GetName()) {
+			fields := api.Fields{maintenancemode.FieldExcept: api.List(append(open, key.GetName())...)}
+			edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: o.GetKey(), MustExist: true, Fields: fields})
+		}
+	}
+	return edits, err
 }
 
 // siteNamed returns the site with a name. If there is none, its error lists the sites that exist.

@@ -11,11 +11,12 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/job"
 )
 
 // appsOf returns the deployments, jobs and single pods of a project, with the fields that say whether they run.
 func appsOf(ctx context.Context, c *command.Parts, project string) ([]*apiv1.Object, error) {
-	objects, err := c.Keys.ObjectsIn(ctx, project, command.TargetField, "spec.schedule", "spec.manual")
+	objects, err := c.Keys.ObjectsIn(ctx, project, command.TargetField, "spec.schedule", "spec.manual", job.FieldPaused)
 	return slices.DeleteFunc(objects, func(o *apiv1.Object) bool { return !command.IsApp(o) }), err
 }
 
@@ -34,7 +35,7 @@ func targetOf(o *apiv1.Object) string {
 	return cmp.Or(api.Fields(o.GetFields()).String(command.TargetField), api.TargetReady)
 }
 
-// switchProject stops or starts the apps of a project, in one change set.
+// switchProject stops or starts the apps and schedules of a project, in one change set.
 func switchProject(ctx context.Context, c *command.Parts, project string, to *apiv1.SwitchTo) error {
 	stop := to.GetTarget() == api.TargetStopped
 	if (!stop && to.GetTarget() != api.TargetReady) || len(to.GetSkip()) > 0 {
@@ -45,15 +46,13 @@ func switchProject(ctx context.Context, c *command.Parts, project string, to *ap
 		return err
 	}
 
-	var edits []*apiv1.Edit
+	edits, err := scheduleEdits(ctx, c, apps, stop)
+	if err != nil {
+		return err
+	}
 	for _, o := range apps {
-		switch {
-		case keepsRunning(o) && targetOf(o) != to.GetTarget():
+		if keepsRunning(o) && targetOf(o) != to.GetTarget() {
 			edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: o.GetKey(), SwitchTo: to})
-		case stop && isScheduled(o) && !isManual(o):
-			c.Term.Say("note: %s keeps its schedule; to pause that, set manual: true with `peer edit %[1]s`", client.KeyOf(o.GetKey()))
-		case stop && isJob(o) && o.GetVerdict() == "progressing":
-			c.Term.Say("note: the run of %s goes on; `peer job cancel %[1]s` ends it", client.KeyOf(o.GetKey()))
 		}
 	}
 	if len(edits) == 0 {

@@ -12,6 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds"
 )
 
 // SwitchCommand returns `peer switch`.
@@ -53,7 +54,9 @@ cancelled.`,
 func StopCommand(c *command.Parts) *cobra.Command {
 	return switchingTo(c, api.TargetStopped, &cobra.Command{
 		Use: "stop OBJ|PROJECT", Short: "Stop an app or a project, and keep its specs and volumes",
-		Long:    "Stop a pod, a deployment, or all of them in a project. Their specs and volumes stay. Jobs are not stopped.",
+		Long: "Stop a pod, a deployment, or all of them in a project. Their specs and volumes stay.\n" +
+			"The schedule of a job is paused until `peer start`, and no run makes up for those times. A run that has begun\n" +
+			"goes on, and `peer job run` still starts one.",
 		Example: "  peer stop web\n  peer stop shop\n  peer stop shop/db",
 	})
 }
@@ -110,6 +113,11 @@ func switchObject(ctx context.Context, c *command.Parts, args []string, to *apiv
 		return err
 	}
 
+	isPlain := len(to.Skip) == 0 && (to.Target == api.TargetStopped || to.Target == api.TargetReady)
+	if isPlain && kinds.Catalog().Table(key.GetKind()).RunsToEnd {
+		return switchSchedule(ctx, c, key, to.Target == api.TargetStopped)
+	}
+
 	note := "switch to " + to.Target
 	if to.Cancel {
 		note = "cancel the switch"
@@ -119,9 +127,6 @@ func switchObject(ctx context.Context, c *command.Parts, args []string, to *apiv
 	}
 
 	err = c.Change(ctx, note, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: key, SwitchTo: to})
-	if client.Is(err, api.SpecInvalid) && to.Target == api.TargetStopped && c.Keys.Known(ctx).Table(key.GetKind()).RunsToEnd {
-		return api.Errorf(api.SpecInvalid, "%v. End a run with `peer job cancel JOB`, or pause a schedule with manual: true", client.AsError(err))
-	}
 	if err == nil && to.Target == api.TargetStopped && !c.DryRun() {
 		c.Term.Say("%s stops, and keeps its spec and its volumes. Start it again with `peer start %[1]s`.", client.KeyOf(key))
 	}
