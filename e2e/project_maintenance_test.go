@@ -52,7 +52,13 @@ func TestMaintenanceBelongsToTheProject(t *testing.T) {
 	}
 	wantAtOnce("later", http.StatusServiceUnavailable)
 
-	c.must(t, 2, "maintenance", "site/closed/later", "off")
+	c.must(t, 1, "maintenance", "closed", "on", "--retry-after", "1m")
+	says(t, c.must(t, 1, "rollback", "project/closed"), "site/closed/later deleted")
+	c.must(t, 1, "wait", "site/closed/later", "--for", "deleted")
+	wantAtOnce("front", http.StatusServiceUnavailable)
+	c.apply(t, 1, "alice", fmt.Sprintf(site, "later"))
+
+	c.must(t, 1, "maintenance", "site/closed/later", "off")
 	wantAtOnce("later", http.StatusOK)
 	wantAtOnce("front", http.StatusServiceUnavailable)
 	c.must(t, 3, "maintenance", "closed", "off")

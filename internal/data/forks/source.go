@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/site"
@@ -36,7 +37,7 @@ func readProject(c *peer.Core, req *apiv1.ForkRequest) project {
 	p := project{limits: specOf(confine.Written(c, fork.Key(req.GetSource()))), specs: map[api.Key]api.Fields{}}
 	objects := confine.Objects(c, req.GetSource())
 	for _, o := range objects {
-		if !pod.IsOneOff(o.Fields) && !admit.IsSetting(o.Key) {
+		if !pod.IsOneOff(o.Fields) && !admit.IsSetting(o.Key) && !maintenancemode.Is(o.Key) {
 			p.specs[o.Key] = specOf(confine.Written(c, o.Key))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
 )
@@ -85,10 +86,11 @@ func partsOf(c *peer.Core, key api.Key) (parts []Part) {
 	return parts
 }
 
-// isWritten reports whether an object belongs to the specs of its project. Those that loops make don't, nor do one-off pods
-// and exemptions.
+// isWritten reports whether an object belongs to the specs of its project. Those that loops make don't, nor do one-off pods,
+// exemptions and maintenance modes.
 func isWritten(o *crdt.Object) bool {
-	return !strings.HasPrefix(o.Creator(), api.LoopAuthor) && !pod.IsOneOff(o.Values()) && !exemption.Is(api.Key(o.Ref()))
+	key := api.Key(o.Ref())
+	return !strings.HasPrefix(o.Creator(), api.LoopAuthor) && !pod.IsOneOff(o.Values()) && !exemption.Is(key) && !maintenancemode.Is(key)
 }
 
 // Keys returns the keys of the parts.
