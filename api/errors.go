@@ -47,6 +47,7 @@ const (
 	NoMemoryCgroup      = "NoMemoryCgroup"
 	NoRoot              = "NoRoot"
 	NotFound            = "NotFound"
+	NotInForce          = "NotInForce"
 	NotSponsor          = "NotSponsor"
 	ObjectMissing       = "ObjectMissing"
 	ObjectNotUp         = "ObjectNotUp"
@@ -179,6 +180,8 @@ var codes = []Code{
 		"Remove the limit, or run `peer doctor` on that machine to see how to turn the cgroup on."},
 	{NoRoot, "The peer runs containers and must be root.", "Run it with sudo, or install it with `peer install`."},
 	{NotFound, "The object does not exist.", "List the existing objects with `peer get`."},
+	{NotInForce, "A change was written, but something else has replaced or overtaken it, or too few voters have confirmed it.",
+		"Read the message, and check the present state with `peer why` before you repeat the command."},
 	{NotSponsor, "The token is valid only at the machine that created it.", "Join through that machine, or create a new token here with `peer invite`."},
 	{ObjectMissing, "An object requires another one that does not exist.", "Create it, or remove it from spec.dependsOn or spec.bindsTo."},
 	{ObjectNotUp, "An object requires another one that is not up.", "Fix the other object first. The step then runs automatically."},
