@@ -58,6 +58,8 @@ type Claim struct {
 	Fence int64
 	// Term increases when the volume continues from other data, and Generation also when it moves.
 	Term, Generation int64
+	// Failovers is the number of terms that began with a failover, since the last one that a person has asked for.
+	Failovers int64 `json:",omitempty"`
 	// Change orders the claims of one generation.
 	Change int64
 	// Round is the number of the last round of a move, until the new home has confirmed it.
@@ -77,6 +79,9 @@ func (c Claim) Compare(d Claim) int {
 	return cmp.Or(cmp.Compare(c.Fence, d.Fence), cmp.Compare(c.Term, d.Term), cmp.Compare(c.Generation, d.Generation),
 		cmp.Compare(c.Machine, d.Machine), cmp.Compare(c.Change, d.Change))
 }
+
+// RequestedTerm returns the last term that began on request. A failover carries out no request.
+func (c Claim) RequestedTerm() int64 { return c.Term - c.Failovers }
 
 // Version identifies the data that a claim of a volume stands for. It is empty for the zero claim.
 func (c Claim) Version(volumeID string) string {

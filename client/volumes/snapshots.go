@@ -9,22 +9,32 @@ import (
 	"starling.dev/starling/kinds/volume"
 )
 
-// AwaitRestore waits until the volume continues from the data that a rollback has asked for.
+// AwaitRestore waits until the volume continues from the data that its last rollback has asked for.
 func (v Volume) AwaitRestore(ctx context.Context) error {
 	say, key := v.Say, client.KeyOf(v.Key)
 	v.Say = func(format string, args ...any) { say(key.String()+": "+format, args...) } // a rollback may have several volumes
 
-	s, err := v.await(ctx, volume.StepHold, func(s state) bool {
+	asked, err := v.state(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := v.awaitConfirmed(ctx, func(s state) bool {
 		_, pending := s.Restoring()
-		return !pending
+		return !pending || s.RestoreOvertaken()
 	})
-	if err == nil && !s.Fields.Has(volume.FieldRestore) {
-		return api.Errorf(api.Conflict, "the restore of %s was cancelled, so the earlier specs run with its newer data", s.Key)
+
+	switch {
+	case err != nil:
+		return err
+	case !s.Fields.Has(volume.FieldRestore):
+		return api.Errorf(api.NotInForce, "the restore of %s was cancelled, so the earlier specs run with its newer data", s.Key)
+	case s.Fields[volume.FieldRestore] != asked.Fields[volume.FieldRestore]:
+		return api.Errorf(api.NotInForce, "another rollback with data has replaced this one; see `peer history %s`", s.Key)
+	case s.RestoreOvertaken():
+		return api.Errorf(api.NotInForce, "%s is not restored: %s", s.Key, volume.Overtaken(s.Key))
 	}
-	if err == nil {
-		v.Print(s.Key.String() + " is restored on " + s.Home() + "\n")
-	}
-	return err
+	v.Print(s.Key.String() + " is restored on " + s.Home() + "\n")
+	return nil
 }
 
 // cancelRestore ends a restore for all its volumes that have not switched yet.

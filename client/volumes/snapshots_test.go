@@ -15,7 +15,7 @@ import (
 type restoring struct{ apiv1connect.StarlingClient }
 
 func (restoring) Status(context.Context, *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
-	o := &apiv1.Object{Fields: map[string]string{"lifecycle.restore": `["id","1"]`}}
+	o := &apiv1.Object{Fields: map[string]string{"lifecycle.restore": `["id","1"]`, "lifecycle.request": `["m1","","snapshot:a"]`}}
 	return &apiv1.StatusResponse{Objects: []*apiv1.ObjectState{{Object: o}}}, nil
 }
 

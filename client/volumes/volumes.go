@@ -182,19 +182,26 @@ func (v Volume) Move(ctx context.Context, machine string, planOnly bool) error {
 	if err := v.write(ctx, "move to "+machine, edit); err != nil {
 		return err
 	}
-	return v.arrived(ctx, "schedule", machine)
+
+	s, err := v.await(ctx, "schedule", requestEnded(machine))
+	if err != nil {
+		return err
+	}
+	return v.reportArrival(s, machine)
 }
 
-// arrived waits for the end of a request.
-func (v Volume) arrived(ctx context.Context, step, machine string) error {
-	s, err := v.await(ctx, step, func(s state) bool { return s.Request.Machine != machine && s.Held() })
-	if err == nil && s.Home() != machine {
-		return fmt.Errorf("%s is on %s, because the request was cancelled or overtaken", s.Key, s.Home())
+// requestEnded returns the condition that no request for a machine is pending any more.
+func requestEnded(machine string) func(state) bool {
+	return func(s state) bool { return s.Request.Machine != machine && s.Held() }
+}
+
+// reportArrival prints the volume's home, and fails unless that is the requested machine.
+func (v Volume) reportArrival(s state, machine string) error {
+	if s.Home() != machine {
+		return api.Errorf(api.NotInForce, "%s is on %s, because the request was cancelled or overtaken", s.Key, s.Home())
 	}
-	if err == nil {
-		v.Print(fmt.Sprintf("%s is on %s, generation %d\n", s.Key, machine, s.Claim.Generation))
-	}
-	return err
+	v.Print(fmt.Sprintf("%s is on %s, generation %d\n", s.Key, machine, s.Claim.Generation))
+	return nil
 }
 
 // Cancel ends a pending request.
@@ -272,15 +279,4 @@ func riskOf(s volume.State, d *apiv1.VolumeData) string {
 		return fmt.Sprintf("was in sync at the last report; it lacks any writes that %s has made alone since", s.Claim.Machine)
 	}
 	return fmt.Sprintf("was not in sync at the last report; it lacks the writes that %s has made alone", s.Claim.Machine)
-}
-
-func (v Volume) replace(ctx context.Context, message string, r volume.Request) error {
-	s, err := v.state(ctx)
-	if err == nil {
-		err = v.write(ctx, message, v.patch(volume.FieldRequest, s.Ask(r)))
-	}
-	if err != nil {
-		return err
-	}
-	return v.arrived(ctx, volume.StepHold, r.Machine)
 }

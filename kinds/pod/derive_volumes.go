@@ -30,7 +30,7 @@ func deriveVolumes(o *lifecycle.Object, needs []lifecycle.Need, c lifecycle.Clus
 		volumes = append(volumes, s)
 
 		if !d.Restore.Pending() {
-			d.Restore = conversionOf(s)
+			d.Restore = haltFor(s)
 		}
 		put(&d.Volumes, need.Key.Name, deriveVolume(o, need.Key, s, c))
 		if leased(c, s) {
@@ -53,10 +53,10 @@ func findVolume(need lifecycle.Need, c lifecycle.Cluster) (s volume.State, missi
 	return volume.In(c, o), ""
 }
 
-// conversionOf returns the conversion of a volume that its pods have to stop for, or zero.
-func conversionOf(s volume.State) workload.Restore {
+// haltFor returns the conversion or the overtaken restore of a volume that its pods have to stop for, or zero.
+func haltFor(s volume.State) workload.Restore {
 	flat := api.Fields{}
-	volume.DeriveConversion(s, flat)
+	volume.DeriveHalt(s, flat)
 	return codec.Decode[workload.Restore](flat)
 }
 

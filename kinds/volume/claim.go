@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"strconv"
 	"strings"
 
 	"starling.dev/starling/host"
@@ -16,12 +17,26 @@ type claim struct {
 	Change     int64  `path:"change"`
 	Round      int64  `path:"round"`
 	Leased     bool   `path:"leased"`
-	// Note begins with [syncNote] if the claim is synchronous, and ends with its [host.Losses]. Released peers pass both on.
+	// Note begins with [syncNote] if the claim is synchronous, and ends with its [failoverMark] and its [host.Losses].
+	// Released peers pass all of them on.
 	Note string `path:"note"`
 }
 
 // syncNote marks a synchronous claim in the log. Released peers would refuse a claim with another field.
 const syncNote = "sync;"
+
+// failoverMark precedes [host.Claim.Failovers] in a note, unless that is 0.
+const failoverMark = "; failover "
+
+// cutFailovers splits a note without losses.
+func cutFailovers(whole string) (note string, failovers int64) {
+	note, number, _ := strings.Cut(whole, failoverMark)
+	count, err := strconv.ParseUint(number, 10, 31)
+	if err != nil {
+		return whole, 0
+	}
+	return note, int64(count)
+}
 
 // maxCount bounds the numbers of a claim, so that a later claim can exceed them.
 const maxCount = 1 << 62
@@ -29,6 +44,9 @@ const maxCount = 1 << 62
 func claimOf(c host.Claim) claim {
 	if c.Sync {
 		c.Note = syncNote + c.Note
+	}
+	if c.Failovers > 0 {
+		c.Note += failoverMark + strconv.FormatInt(c.Failovers, 10)
 	}
 	return claim{
 		Machine: c.Machine, Fence: c.Fence, Term: c.Term, Generation: c.Generation,
@@ -44,9 +62,10 @@ func (c claim) parse() host.Claim {
 
 	note, sync := strings.CutPrefix(c.Note, syncNote)
 	note, losses := host.CutLosses(note)
+	note, failovers := cutFailovers(note)
 	return host.Claim{
 		Machine: c.Machine, Fence: c.Fence, Term: c.Term, Generation: c.Generation,
-		Change: c.Change, Round: c.Round, Leased: c.Leased, Note: note, Sync: sync, Losses: losses,
+		Change: c.Change, Round: c.Round, Leased: c.Leased, Note: note, Sync: sync, Losses: losses, Failovers: failovers,
 	}
 }
 

@@ -19,13 +19,6 @@ const conversion = "sync"
 
 func (s State) isConverting() bool { return s.Status.Has(fieldConverting) }
 
-// DeriveConversion adds [DerivedRestore] to the derived fields of a pod, if it has to stop for a volume. A restore takes precedence.
-func DeriveConversion(s State, derived api.Fields) {
-	if s.isConverting() && !derived.Has(DerivedRestore) {
-		derived[DerivedRestore] = api.List(conversion, s.Key.String())
-	}
-}
-
 // mountedInConversion reports whether a pod has yet to stop for a conversion.
 func mountedInConversion(s State, users []User) bool {
 	hasMounts := func(u User) bool { return fields.PodStatus(u.Pod.Results["container"].Outputs).HasMounted() }

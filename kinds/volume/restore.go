@@ -18,7 +18,7 @@ import (
 // newer program would migrate the restored data again. One change set writes [FieldRestore] to the volumes and to the workloads:
 //
 //  1. Each workload stops its pods, and confirms that in its status.
-//  2. Once all have, each volume continues from the requested data. That raises its term.
+//  2. Once all have, each volume continues from the requested data. That raises its requested term, which a failover does not.
 //  3. Once all have, the workloads start their pods.
 //
 // Each stage follows from the log alone, so a restore resumes after any crash.
@@ -85,10 +85,24 @@ func (s State) Restoring() (r Restore, pending bool) {
 	}
 
 	term, err := strconv.ParseInt(parts[1], 10, 64)
-	if err != nil || s.Claim.Term > term {
+	if err != nil || s.Claim.RequestedTerm() > term {
 		return Restore{}, false
 	}
 	return Restore{ID: parts[0], Workloads: keysOf(parts[2:])}, true
+}
+
+// RestoreOvertaken reports whether the volume has moved or failed over before a restore has replaced its data. The restore then stays
+// pending, so that the earlier specs don't run on the newer data, until a person chooses the data.
+func (s State) RestoreOvertaken() bool {
+	_, pending := s.Restoring()
+	return pending && s.Request.From == ""
+}
+
+// Overtaken returns the message about a volume whose restore is overtaken.
+func Overtaken(volume api.Key) string {
+	return fmt.Sprintf("it has moved or failed over during a rollback with data, and has the newer data, so its pods stay stopped. "+
+		"Finish the rollback with `peer volume recover %s DATA`, and the earlier data from `peer volume ls`. "+
+		"`peer volume cancel %[1]s` runs the earlier specs on the newer data", volume)
 }
 
 // RestoreFields returns the fields that a workload needs for restores. loop is the one that stops its pods.
@@ -120,6 +134,17 @@ func DeriveRestore(o *lifecycle.Object, c lifecycle.Cluster, derived api.Fields)
 			derived[DerivedRestore] = api.List(r.ID, key.String())
 			return
 		}
+	}
+}
+
+// DeriveHalt adds [DerivedRestore] to the derived fields of a pod that has to stop for one of its volumes. That covers the pods of an
+// overtaken restore that began on the other side of a partition, where it seemed complete.
+func DeriveHalt(s State, derived api.Fields) {
+	switch r, _ := s.Restoring(); {
+	case s.RestoreOvertaken():
+		derived[DerivedRestore] = api.List(r.ID, s.Key.String())
+	case s.isConverting():
+		derived[DerivedRestore] = api.List(conversion, s.Key.String())
 	}
 }
 
@@ -170,8 +195,7 @@ func abandonedRollback(volume api.Key, workload string, last locateStatus) error
 }
 
 func expiredRollback(volume api.Key, last locateStatus) error {
-	const format = "it has moved while a rollback with data was requested; end that with `peer volume cancel %s`, and roll back again"
-	return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: fmt.Sprintf(format, volume), Outputs: codec.Encode(last)}
+	return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: Overtaken(volume), Outputs: codec.Encode(last)}
 }
 
 // runners holds the loop and the step that run the containers of each kind of workload.

@@ -29,8 +29,8 @@ const (
 	restoring phase = "restoring"
 	// A rollback with data is stoppingPods before it is restoring; see restore.go.
 	stoppingPods phase = "stopping pods"
-	// A rollback can't end if one of its workloads has been replaced, or if the request has expired because the data has moved. A person
-	// has to cancel it.
+	// A rollback can't end if one of its workloads has been replaced, or if the request has expired because the data has moved or
+	// failed over. A person has to cancel it, or choose the data.
 	rollbackAbandoned phase = "rollback abandoned"
 	rollbackExpired   phase = "rollback expired"
 	// It is lost if the machine that should have its data does not belong to the cluster, until a person chooses other data.

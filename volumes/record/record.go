@@ -136,7 +136,7 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 		}
 		c = host.Claim{
 			Machine: h.Machine, Fence: c.Fence, Term: c.Term + 1, Generation: max(c.Generation, revived(d, h).Generation) + 1,
-			Note: note(v, d, h), Losses: losses(v, d, h),
+			Note: note(v, d, h), Losses: losses(v, d, h), Failovers: failovers(v, h),
 		}
 	case c.Machine != h.Machine:
 		return c, nil
@@ -201,6 +201,14 @@ func revived(d *Data, h host.Hold) host.Claim {
 		return host.Claim{}
 	}
 	return d.Claim
+}
+
+// failovers returns [host.Claim.Failovers] of a new term.
+func failovers(v host.Volume, h host.Hold) int64 {
+	if h.Silent.IsZero() {
+		return 0
+	}
+	return v.Claim.Failovers + 1
 }
 
 // losses returns the losses of a term that begins with some data. Data that a person chooses has those of its own past.
