@@ -2,13 +2,17 @@ package server_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/data/forks"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -18,6 +22,14 @@ func (m *machine) whilePaused(do func()) {
 		m.onPause = nil
 		do()
 	}
+}
+
+func (m *machine) read(ctx context.Context, do func(*peer.Core) *api.Error) error {
+	var fault *api.Error
+	if err := m.rig.Driver.Query(ctx, func(c *peer.Core) { fault = do(c) }); err != nil || fault == nil {
+		return err
+	}
+	return fault
 }
 
 func (m *machine) lift(name string) {
@@ -73,13 +85,6 @@ func TestTheExpirySparesAForkThatWasLiftedMeanwhile(t *testing.T) {
 	req.LifetimeMs = new(int64(1000))
 	m.admin.fork(req)
 
-	read := func(ctx context.Context, do func(*peer.Core) *api.Error) error {
-		var fault *api.Error
-		if err := m.rig.Driver.Query(ctx, func(c *peer.Core) { fault = do(c) }); err != nil || fault == nil {
-			return err
-		}
-		return fault
-	}
 	ctx, stop := context.WithCancel(t.Context())
 	writer := forks.Writer{
 		Confirm: func(context.Context, []api.Key) error {
@@ -88,11 +93,11 @@ func TestTheExpirySparesAForkThatWasLiftedMeanwhile(t *testing.T) {
 		},
 		Commit: func(ctx context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
 			defer stop()
-			failsWith(t, read(ctx, c.Guard), "it has changed meanwhile")
+			failsWith(t, m.read(ctx, c.Guard), "it has changed meanwhile")
 			return nil, context.Canceled
 		},
 	}
-	must(t, forks.Expiry{Read: read, Writer: writer, Log: slog.New(slog.DiscardHandler)}.Run(ctx, m.rig.Driver.Turned))
+	must(t, forks.Expiry{Read: m.read, Writer: writer, Log: slog.New(slog.DiscardHandler)}.Run(ctx, m.rig.Driver.Turned))
 }
 
 func TestALateDeployOfAPreviewChangesNothing(t *testing.T) {
@@ -112,5 +117,59 @@ func TestALateDeployOfAPreviewChangesNothing(t *testing.T) {
 	m.admin.write(late)
 	if m.fieldsOf("namespace/shop-pr-1").Has(fork.FieldSource) {
 		t.Error("the lifted name has become a fork again")
+	}
+}
+
+// addUnconfined writes an object as a peer does that has not heard of the fork.
+func (m *machine) addUnconfined(document string) {
+	e := m.request(document).GetEdits()[0]
+	edit := peer.Edit{Kind: peer.EditApply, Key: wire.KeyOf(e.GetKey()), Fields: e.GetFields()}
+	answer, err := m.rig.Driver.Write(m.t.Context(), peer.Write{Author: "user:bob", Edits: []peer.Edit{edit}})
+	if err != nil || answer.Err != nil {
+		m.t.Fatal(err, answer.Err)
+	}
+}
+
+func TestTheExpirySparesAForkWhoseNameAnOrdinaryProjectHas(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Config shop/x", "values: {a: b}"))
+	for _, name := range []string{"a-shared", "b-alone"} { // in the order of their deletion
+		m.admin.fork(&apiv1.ForkRequest{Source: "shop", Name: name, LifetimeMs: new(int64(1000))})
+	}
+	m.addUnconfined(object("Volume a-shared/orders", "type: directory"))
+
+	ctx, stop := context.WithCancel(t.Context())
+	writer := forks.Writer{
+		Confirm: func(context.Context, []api.Key) error { return nil },
+		Commit: func(_ context.Context, c forks.Change) (*apiv1.ApplyResponse, error) {
+			defer stop()
+			if c.Fork != "b-alone" {
+				t.Errorf("it deletes %s", c.Fork)
+			}
+			return nil, context.Canceled
+		},
+	}
+	must(t, forks.Expiry{Read: m.read, Writer: writer, Log: slog.New(slog.DiscardHandler)}.Run(ctx, m.rig.Driver.Turned))
+
+	deletion := m.request(object("Volume a-shared/orders", "type: directory"))
+	deletion.Edits[0].Kind, deletion.Edits[0].Fields = apiv1.EditKind_EDIT_KIND_DELETE, nil
+	_, err := m.admin.Apply(t.Context(), deletion)
+	failsWith(t, err, "needs your confirmation")
+}
+
+func TestALateExtensionOfAForkSaysThatTheOldEndMayApply(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Config shop/x", "values: {a: b}"))
+	req := forkOfShop()
+	req.LifetimeMs = new(time.Minute.Milliseconds())
+	m.admin.fork(req)
+
+	req.LifetimeMs = new(time.Hour.Milliseconds())
+	for _, want := range []bool{true, false} {
+		got, err := m.admin.Fork(t.Context(), req)
+		must(t, err)
+		if warnings := fmt.Sprint(got.GetApplied().GetWarnings()); strings.Contains(warnings, "may still be deleted") != want {
+			t.Errorf("it warns %s; want a warning only while the end is near", warnings)
+		}
 	}
 }

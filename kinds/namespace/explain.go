@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	quotaUsed = "QuotaUsed"
-	overQuota = "OverQuota"
+	quotaUsed   = "QuotaUsed"
+	overQuota   = "OverQuota"
+	forkOverdue = "ForkOverdue"
 )
 
 func explainer() lifecycle.Explainer {
@@ -20,10 +21,14 @@ func explainer() lifecycle.Explainer {
 			{Code: overQuota, Means: "The namespace uses more than its quota, or has workloads without a limit. They keep running. " +
 				"That follows a lowered quota, concurrent changes, or pods that a loop added. Changes that ask for no more are " +
 				"still accepted."},
+			{Code: forkOverdue, Means: "A fork has not been deleted at its end. That waits for a majority of the voters. It is left to a " +
+				"person if an ordinary project has got the same name, as in a partition."},
 		},
 		Remains:  "that removed only its settings, and none of the objects in it",
 		Describe: describeFork,
-		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding { return usageOf(s.Cluster, of.Object) },
+		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+			return append(usageOf(s.Cluster, of.Object), overdueFork(s, of.Object)...)
+		},
 	}
 }
 

@@ -1,7 +1,10 @@
 package namespace
 
 import (
+	"time"
+
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
@@ -28,7 +31,7 @@ var forkFields = []api.Field{
 		Doc: "How long it lasts after the last apply, deploy or `peer fork`."},
 	{Path: fork.FieldEnds, Type: api.TypeTime, Since: features.Forks,
 		Doc: "When it is deleted with its data. That follows the clock of the first voter. It needs a majority of the voters, and so does " +
-			"the removal of an end."},
+			"`peer fork` when it moves or removes the end. A fork whose name an ordinary project has got too, as in a partition, stays."},
 }
 
 var forkGroup = api.Group{Path: fork.Group,
@@ -50,4 +53,20 @@ func describeFork(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		return f.Describe(s.Now)
 	}
 	return nil
+}
+
+// overdueAfter is how long the deletion of a fork may take to begin.
+const overdueAfter = time.Minute
+
+func overdueFork(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	f, isFork := fork.Read(o.Key.Name, o.Fields)
+	if !isFork || o.Deleted || f.Ends.IsZero() || s.Now.Sub(f.Ends) < overdueAfter {
+		return nil
+	}
+	return []finding.Finding{{
+		Code: forkOverdue, Severity: finding.Warning, Since: f.Ends,
+		Sentence: "the fork " + f.Name + " is past its end; either the voters have no majority, or an ordinary project shares its name",
+		Remedy: finding.Advise("See `peer volume ls`. Keep it with `peer fork --lift %s`, or run `peer delete project/%[1]s --with-data`.",
+			f.Name),
+	}}
 }

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
@@ -63,8 +64,13 @@ func opensBackups(c *peer.Core, key api.Key) bool {
 
 // Losses returns a line for each object whose data a person would miss after a change set. prepared has its completed edits.
 func (r Request) Losses(c *peer.Core, prepared []peer.Edit) (list []string) {
+	disposable := map[string]bool{} // by namespace
 	for _, e := range prepared {
-		if fork.Is(c.Cluster(nil), e.Key.Namespace) {
+		name := e.Key.Namespace
+		if _, known := disposable[name]; !known {
+			disposable[name] = fork.Is(c.Cluster(nil), name) && !confine.IsShared(c, name)
+		}
+		if disposable[name] {
 			continue
 		}
 		if DeletesData(e) {

@@ -18,7 +18,8 @@ import (
 // Author names the expiry in histories. No user can have such a name.
 const Author = "loop-fork"
 
-// Expiry deletes the forks whose time is over, while its machine is the first reachable voter.
+// Expiry deletes the forks whose time is over, while its machine is the first reachable voter. It leaves one to a person if an
+// ordinary project shares its name.
 type Expiry struct {
 	Read   sources.Read
 	Writer Writer
@@ -48,7 +49,7 @@ func (e Expiry) round(ctx context.Context) (waits bool) {
 			}
 
 			waits = true
-			if c.Cluster(nil).Now().After(f.Ends) && c.Synced() && projects.Leads(c) {
+			if c.Cluster(nil).Now().After(f.Ends) && c.Synced() && projects.Leads(c) && !confine.IsShared(c, f.Name) {
 				due = append(due, deletion(c, f))
 			}
 		}
@@ -56,7 +57,7 @@ func (e Expiry) round(ctx context.Context) (waits bool) {
 	})
 
 	for _, change := range due {
-		if _, err := e.Writer.write(ctx, change); err != nil && ctx.Err() == nil {
+		if _, err := e.Writer.commitAgreed(ctx, change); err != nil && ctx.Err() == nil {
 			e.Log.Warn("can't delete a fork whose time is over", "fork", change.Fork, "error", err)
 		}
 	}
@@ -66,14 +67,15 @@ func (e Expiry) round(ctx context.Context) (waits bool) {
 // deletion returns the change that deletes a fork with its data. It fails if the fork has been extended or lifted meanwhile, or has
 // other objects.
 func deletion(c *peer.Core, f fork.Fork) Change {
-	change := Change{Fork: f.Name, Author: Author, Message: "the fork's time is over", Decides: f.Ends}
+	change := Change{Fork: f.Name, Author: Author, Message: "the fork's time is over"}
 	keys := keysOf(c, f.Name)
 	for _, key := range append(slices.Clone(keys), fork.Key(f.Name)) {
 		change.Edits = append(change.Edits, peer.Edit{Kind: peer.EditDelete, Key: key})
 	}
 
 	change.Guard = func(c *peer.Core) *api.Error {
-		if now, _ := fork.Of(c.Cluster(nil), f.Name); !now.Ends.Equal(f.Ends) || !slices.Equal(keys, keysOf(c, f.Name)) {
+		now, _ := fork.Of(c.Cluster(nil), f.Name)
+		if !now.Ends.Equal(f.Ends) || !slices.Equal(keys, keysOf(c, f.Name)) || confine.IsShared(c, f.Name) {
 			return api.Errorf(api.Conflict, "it has changed meanwhile")
 		}
 		return nil

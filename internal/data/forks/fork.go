@@ -51,7 +51,7 @@ type draft struct {
 	takes []rollback.Take
 }
 
-// Fork makes a fork, or changes it. If a stage fails, nothing is written, and the copies are discarded.
+// Fork makes a fork, or changes it. If a stage fails before the write, the copies are discarded.
 func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkResponse, error) {
 	if req.GetLift() {
 		return f.lift(ctx, req)
@@ -97,8 +97,10 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 	if set.Edits, err = f.withData(ctx, d, req, dataOf(marks, req.GetName())); err == nil {
 		out.Applied, err = f.Writer.write(ctx, set)
 	}
-	if err != nil {
+	if out.Applied == nil {
 		copier.Discard(ctx, taken)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(d.edits, func(e peer.Edit) bool { return e.Key == secret.Key(req.GetName(), fork.LoginSecret) }) {
@@ -195,11 +197,7 @@ func (d draft) set(req *apiv1.ForkRequest) Change {
 		message = "refresh from " + req.GetSource()
 	}
 
-	change := Change{Fork: req.GetName(), Author: req.GetAuthor(), Message: message, Edits: d.edits, Guard: d.guard}
-	if d.settings.Lifetime == 0 {
-		change.Decides = d.oldEnd
-	}
-	return change
+	return Change{Fork: req.GetName(), Author: req.GetAuthor(), Message: message, Edits: d.edits, Guard: d.guard, OldEnd: d.oldEnd}
 }
 
 func (d draft) describe(plan *apiv1.PlanResponse, copies []*apiv1.VolumeSnapshot) *apiv1.ForkResponse {

@@ -27,7 +27,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 		}
 
 		if live, exists := fork.Of(c.Cluster(nil), req.GetName()); exists {
-			settings, set.Edits, set.Decides = live, lifted(c, live), live.Ends
+			settings, set.Edits, set.OldEnd = live, lifted(c, live), live.Ends
 		} else if gone, was := fork.Gone(c.Incarnations, fork.Key(req.GetName())); was {
 			settings, set.Edits = gone, []peer.Edit{{Kind: peer.EditApply, Key: fork.Key(gone.Name), MustNotExist: true}}
 		} else {

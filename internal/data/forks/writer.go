@@ -19,9 +19,9 @@ type Change struct {
 	Fork, Author, Message string
 	Edits                 []peer.Edit
 	Guard                 confine.Guard
-	// Decides is the fork's end, if the change set carries it out or removes it. Both need a majority of the voters to have the same
-	// Namespace. So a removal that a majority has before that time prevents the deletion, also in a partition.
-	Decides time.Time
+	// OldEnd is the fork's end, if the change set moves or removes it. That needs a majority of the voters to have the same Namespace,
+	// and so does the deletion. So a change that a majority has before that time prevents the deletion, also in a partition.
+	OldEnd time.Time
 }
 
 // nearEnd is how long before a fork's end its deletion may have begun, on a machine whose clock is ahead.
@@ -35,28 +35,36 @@ type Writer struct {
 	Confirm func(context.Context, []api.Key) error
 }
 
-// write commits a change set. If it removes the fork's end, and too few voters learn of that in time, the answer has a warning.
+// write commits a change set. If it changes the fork's end, and too few voters learn of that, it returns both the answer and an error.
 func (w Writer) write(ctx context.Context, c Change) (*apiv1.ApplyResponse, error) {
-	if c.Decides.IsZero() {
+	if c.OldEnd.IsZero() {
 		return w.Commit(ctx, c)
 	}
-
-	namespace := []api.Key{fork.Key(c.Fork)}
-	if err := w.Confirm(ctx, namespace); err != nil {
-		const format = "the end of a fork is up to the voters, but %w; nothing was changed. Try again when they are reachable"
-		return nil, wire.Error(api.Errorf(api.NoMajority, format, err))
-	}
-	out, err := w.Commit(ctx, c)
+	out, err := w.commitAgreed(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 
-	if !w.spreads(ctx, namespace) || time.Until(c.Decides) < nearEnd {
-		const format = "the voters have not confirmed this well before the fork's end, so %s may still be deleted with its data. " +
-			"Keep nothing of value in it until `peer apps` shows it whole, and without an end, on each voter"
+	if !w.spreads(ctx, []api.Key{fork.Key(c.Fork)}) {
+		const format = "the change is written, but the voters have not confirmed it, so %s may still be deleted with its data at %s. " +
+			"Try again when they are reachable"
+		return out, wire.Error(api.Errorf(api.NotInForce, format, c.Fork, c.OldEnd.UTC().Format(time.RFC3339)))
+	}
+	if time.Until(c.OldEnd) < nearEnd {
+		const format = "its earlier end was near, so %s may still be deleted with its data, by a voter whose clock is ahead; " +
+			"check that `peer apps` shows it whole"
 		out.Warnings = append(out.Warnings, fmt.Sprintf(format, c.Fork))
 	}
 	return out, nil
+}
+
+// commitAgreed commits a change set if a majority of the voters has the fork's present settings.
+func (w Writer) commitAgreed(ctx context.Context, c Change) (*apiv1.ApplyResponse, error) {
+	if !w.spreads(ctx, []api.Key{fork.Key(c.Fork)}) {
+		return nil, wire.Error(api.Errorf(api.NoMajority, "the end of a fork is up to the voters, but too few of them answer, or agree "+
+			"on its settings; nothing was changed. Try again when they are reachable"))
+	}
+	return w.Commit(ctx, c)
 }
 
 // spreads waits briefly until a majority of the voters has the current state of some objects, and reports whether it has.

@@ -12,7 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 )
 
-func TestALiftWarnsUnlessTheVotersHaveItInTime(t *testing.T) {
+func TestAChangeOfTheEndFailsUnlessTheVotersHaveIt(t *testing.T) {
 	const always = 1_000_000
 	cases := map[string]struct {
 		before, after int // how often the voters refuse, before and after the commit
@@ -22,7 +22,7 @@ func TestALiftWarnsUnlessTheVotersHaveItInTime(t *testing.T) {
 		"at once":           {left: time.Hour, want: "written"},
 		"a slow voter":      {after: 3, left: time.Hour, want: "written"},
 		"cut off before":    {before: always, left: time.Hour, want: "refused"},
-		"cut off meanwhile": {after: always, left: time.Hour, want: "warned"},
+		"cut off meanwhile": {after: always, left: time.Hour, want: "not confirmed"},
 		"overdue":           {left: -time.Second, want: "warned"},
 	}
 
@@ -42,11 +42,14 @@ func TestALiftWarnsUnlessTheVotersHaveItInTime(t *testing.T) {
 				},
 			}
 
-			out, err := w.write(t.Context(), Change{Fork: "pr", Decides: time.Now().Add(c.left)})
+			out, err := w.write(t.Context(), Change{Fork: "pr", OldEnd: time.Now().Add(c.left)})
 			if strings.Contains(strings.Join(out.GetWarnings(), ""), "pr may still be deleted") {
 				got = "warned"
 			}
-			if got != c.want || (err != nil) != (got == "refused") {
+			if out != nil && err != nil {
+				got = "not confirmed"
+			}
+			if got != c.want || (err != nil) != (got == "refused" || got == "not confirmed") {
 				t.Errorf("%s: it was %s, with the error %v; want %s", name, got, err, c.want)
 			}
 		})

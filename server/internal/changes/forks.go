@@ -46,14 +46,25 @@ func (s Set) checkForks(c *peer.Core, edits []peer.Edit) *api.Error {
 	return nil
 }
 
-// extend writes the new ends of forks after a change set, and returns a warning if that fails. They are a change set of their own,
-// which no rollback undoes.
+// extend writes the new ends of forks after a change set, and returns a warning if that fails, or can't reach the voters. They are a
+// change set of their own, which no rollback undoes.
 func (w Writer) extend(ctx context.Context, after Set, edits []peer.Edit) (warnings []string) {
 	for _, e := range edits {
 		set := Set{Author: after.Author, Message: "extend the fork", Edits: []peer.Edit{e}, Guard: after.Guard, Exempt: []api.Key{e.Key}}
 		if _, err := w.write(context.WithoutCancel(ctx), set); err != nil {
 			warnings = append(warnings, "the fork "+e.Key.Name+" keeps its earlier end: "+rpc.Message(err))
+		} else if !w.hasMajority(ctx) {
+			warnings = append(warnings, "too few voters are reachable, so the fork "+e.Key.Name+" may still be deleted at its earlier end")
 		}
 	}
 	return warnings
+}
+
+func (w Writer) hasMajority(ctx context.Context) (has bool) {
+	err := w.Read(ctx, func(c *peer.Core) *api.Error {
+		able, need := c.Quorum()
+		has = able >= need
+		return nil
+	})
+	return err == nil && has
 }
