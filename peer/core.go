@@ -155,6 +155,8 @@ func (c *Core) Step(now time.Time, e Event) {
 		c.manage(e)
 	case Swap:
 		e.begin(c)
+	case Resign:
+		c.voting.Resign(e.Lasts)
 	case Demote:
 		c.answers = append(c.answers, Answer{Request: e.Request, Err: asError(demote(c, e))})
 	default:

@@ -188,7 +188,7 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 		v.offerLog(from)
 		return
 	case m.Ask:
-		if v.Lists(v.self) || seatingOf(v).wants(v.self) { // or a voter that sees fewer machines could undo a resignation
+		if v.Lists(v.self) || (seatingOf(v).wants(v.self) && !v.resigns()) { // or a voter that sees fewer machines could undo a resignation
 			v.apply(from)
 		}
 		return
@@ -206,7 +206,7 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 
 // due returns the next change. A removed or demoted machine loses its seat, and a voter that lost its disk gets
 // a new one. A reset, or a worn set, leads to a new set with the same voters. For a reset that has
-// taken effect, this proves that it has. While there is room,
+// taken effect, this proves that it has. A voter that leaves gives up its seat. While there is room,
 // the earliest admitted manager gets a seat, as far as the zones allow. An empty set means that an answer is pending.
 func (v *Voting) due() (next proposal, due bool) {
 	if !v.seated() && (v.Lists(v.self) || len(v.set.Seats) < identity.MaxVoters) { // see stepsIn
@@ -222,6 +222,9 @@ func (v *Voting) due() (next proposal, due bool) {
 	}
 	if _, reset := v.trust.Known.VoterSet(v.id); !v.resetAt.IsZero() || reset && v.set.Epoch > 1 || v.worn() {
 		return proposal{set: v.set.Next()}, true
+	}
+	if v.resigns() && len(v.set.Seats) > 1 {
+		return v.withoutSelf(), true
 	}
 	seating := seatingOf(v)
 	if candidates := seating.candidates(); len(candidates) > 0 {

@@ -70,6 +70,8 @@ type Voting struct {
 	nextOffer time.Time
 	// resetAt is when a logged reset of the voters takes effect; zero if there is none.
 	resetAt time.Time
+	// resignsUntil is the time until which this machine wants no seat; see [Voting.Resign].
+	resignsUntil time.Time
 	// lostAt is when the quorum was permanently lost; zero if it was not.
 	lostAt time.Time
 }

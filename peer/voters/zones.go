@@ -95,7 +95,7 @@ func (s seating) resignation() (next proposal, due bool) {
 	if able, _ := v.Quorum(); young || able < len(voters) {
 		return proposal{}, true
 	}
-	return proposal{set: v.set.Without(v.self), candidate: identity.SignResignation(v.key, v.trust.Cluster(), v.id)}, true
+	return v.withoutSelf(), true
 }
 
 // lastVoter returns the voter of a zone that was admitted last.

@@ -42,13 +42,17 @@ func (r Roster) Remove(ctx context.Context, req *apiv1.RemoveMachineRequest) (*a
 		return nil, err
 	}
 
-	// A removed machine can't write, so it records its own removal first. That may take a while, and the cut must be recent.
 	self := remove.Machine == r.Self()
 	if self {
-		r.Trail.AfterAs(ctx, req.GetAuthor(), record)
-		if err := r.Read(ctx, prepare); err != nil {
+		if err := r.resign(ctx); err != nil {
 			return nil, err
 		}
+		r.Trail.AfterAs(ctx, req.GetAuthor(), record) // a removed machine can't write
+	} else {
+		r.awaitEarlierRemovals(ctx, remove.Machine)
+	}
+	if err := r.Read(ctx, prepare); err != nil { // the cut must be recent
+		return nil, err
 	}
 
 	err := r.Core.Manage(ctx, func(log *identity.Log, now time.Time) error {

@@ -21,6 +21,7 @@ import (
 
 const leaveHelp = `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
 and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
+A voter gives up its seat first, and waits until the others decide without it.
 A member can't move anything, so run "peer machine drain NAME" on a manager first.
 With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
 log, containers, networks and volumes. It first names each volume of which this machine may have the only or the newest
