@@ -39,7 +39,7 @@ func (t *Terminal) Exit(ctx context.Context, err error) int {
 // completeCodes lists the codes whose errors say in their own messages what to do, or whose remedy is meant for a step.
 var completeCodes = []string{
 	api.AlreadyExists, api.Conflict, api.DataDirCopied, api.DataDirOlder, api.Forbidden, api.Internal, api.Invalid, api.LoginRefused,
-	api.MachineRemoved,
+	api.MachineRemoved, api.NotInForce,
 	api.NameTaken, api.NoRoot, api.NotFound, api.SpecInvalid, api.TimedOut, api.TokenExpired, api.TokenInvalid, api.TokenUsed,
 	api.Unauthorized, api.VolumeUnplaced, api.WrongOwner,
 }
