@@ -53,6 +53,7 @@ const (
 	ObjectNotUp         = "ObjectNotUp"
 	OutOfMemory         = "OutOfMemory"
 	OverDiskLimit       = "OverDiskLimit"
+	Overtaken           = "Overtaken"
 	QuotaExceeded       = "QuotaExceeded"
 	RateLimited         = "RateLimited"
 	ReadinessFailed     = "ReadinessFailed"
@@ -193,6 +194,7 @@ var codes = []Code{
 		"The flag --no-stall-kill of `peer up` turns that off.",
 		"Raise resources.memory and any resources.reserve.memory, or reduce the program's memory use."},
 	{OverDiskLimit, "A container was killed because its files outside of mounts took more space than its limit.", "Raise resources.disk, or mount a volume where the program writes."},
+	{Overtaken, "Another change of the project came first, and nothing was changed.", "Run the command again."},
 	{PoolExhausted, "A pool has no free address for a service.", "Add a prefix to the pool, or delete a service that uses one of its addresses."},
 	{PortInUse, "Another program on the machine already listens on a host port of the pod.", "Stop that program, or choose another port in spec.containers.*.hostPorts. The pod then starts automatically."},
 	{QuotaExceeded, "The change would take its namespace beyond a quota, or lacks a limit that the quota needs.",

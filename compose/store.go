@@ -28,6 +28,8 @@ type store struct {
 	memory
 	// isDeployed means that the project has an inventory, or has left data behind.
 	isDeployed bool
+	// seen is the state of the inventory, as in [api.Seen].
+	seen string
 	// secret is the spec of the project's secret, and names lists its values.
 	secret api.Fields
 	names  []string
@@ -63,12 +65,12 @@ func readStore(ctx context.Context, c Store, project string) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := lastInventory(ctx, c, key.Namespace, values != nil)
+	list, seen, err := lastInventory(ctx, c, key.Namespace, values != nil)
 	if err != nil {
 		return nil, err
 	}
 
-	s := &store{memory: memoryOf(list), isDeployed: list != nil, secret: values.GetFields(), revealed: map[string]string{}}
+	s := &store{memory: memoryOf(list), isDeployed: list != nil, seen: seen, secret: values.GetFields(), revealed: map[string]string{}}
 	s.names = s.secret.Keys(secret.Values)
 	s.fetch = func(name string) (*apiv1.RevealResponse, error) {
 		return c.Reveal(ctx, &apiv1.RevealRequest{Key: client.KeyTo(key), Name: name})
@@ -90,22 +92,22 @@ func (s *store) specOf(key api.Key) api.Fields {
 
 // lastInventory returns the fields of a project's inventory, or nil. That of a deleted project counts while its secret or a volume
 // remains, since the data was made with those variables.
-func lastInventory(ctx context.Context, c Cluster, namespace string, hasSecret bool) (api.Fields, error) {
+func lastInventory(ctx context.Context, c Cluster, namespace string, hasSecret bool) (_ api.Fields, seen string, _ error) {
 	key := config.Key(namespace, inventory)
 	list, err := get(ctx, c, key)
 	if list != nil || err != nil {
-		return list.GetFields(), err
+		return list.GetFields(), api.Seen(list.GetId(), list.GetRev()), err
 	}
 
 	if !hasSecret {
 		volumes, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Volume", Namespace: namespace})
 		remains := func(o *apiv1.Object) bool { return !o.GetDeleting() }
 		if err != nil || !slices.ContainsFunc(volumes.GetObjects(), remains) {
-			return nil, err
+			return nil, api.SeenNone, err
 		}
 	}
 	last, err := lastOf(ctx, c, key)
-	return last.GetFields(), err
+	return last.GetFields(), api.SeenNone, err
 }
 
 // endOfTime is later than each revision, whatever the clocks of this computer and the cluster say.

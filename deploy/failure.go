@@ -31,11 +31,14 @@ func (r revisionRun) conclude(ctx context.Context, reason string) error {
 
 	back := r.watch(ctx, r.workedBefore())
 	request := &apiv1.FailRevisionRequest{ChangeSet: r.done.GetChangeSet(), Reason: reason, GoBack: r.goBack, Author: r.Author}
+	request.Project = projectOf(r.done)
 	end, err := r.Peer.FailRevision(ctx, request)
 	if rpc.LacksCall(err) {
 		end, err = r.failOnOlderPeer(ctx, request)
 	}
 	switch {
+	case client.Is(err, api.NotInForce):
+		return err
 	case err != nil && reason != "":
 		return fmt.Errorf("the rollout failed, and so did going back: %w", client.AsError(err))
 	case err != nil:
@@ -51,6 +54,16 @@ func (r revisionRun) conclude(ctx context.Context, reason string) error {
 		verdict = back.awaitReturn(ctx, end)
 	}
 	return errors.New(strings.TrimSpace(verdict + "\n" + end.GetReport()))
+}
+
+// projectOf returns the namespace of the first object of a change set that has one.
+func projectOf(done *apiv1.ApplyResponse) string {
+	for _, o := range done.GetOutcomes() {
+		if namespace := o.GetKey().GetNamespace(); namespace != "" {
+			return namespace
+		}
+	}
+	return ""
 }
 
 // workedBefore returns the workloads of the rollout that worked before it.

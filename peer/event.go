@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
@@ -46,6 +47,8 @@ type Write struct {
 	// Audit, if set, is an encoded record for the audit trail. It is written with the edits if they change something, or alone if
 	// there are none.
 	Audit string `json:",omitempty"`
+	// Whole is set for a change set that gives a project one version, such as a deploy. It gets an entry in the project's order.
+	Whole *order.Draft `json:",omitempty"`
 	// Look, if set, sees the state that the edits will be applied to, without the cost of a query's own turn. It runs inside the
 	// core and must not change it. If it returns false, nothing is written, and the answer is empty.
 	Look func(*Core) bool `json:"-"`
@@ -91,6 +94,8 @@ type Edit struct {
 	Switch Switch // for EditSwitch
 	// Base is the revision that the author saw. If it is set, a conflict is an error.
 	Base crdt.ID
+	// Seen, if set, is the object as its author saw it: its ID and its revision, or [api.SeenNone]. If it has changed, the set is refused.
+	Seen string `json:",omitempty"`
 	// MustExist refuses the edit if the object does not exist, and MustNotExist if it does.
 	MustExist, MustNotExist bool
 	// Undo marks the edit of a rollback, which gives a deleted volume its data back.

@@ -53,6 +53,9 @@ func (w *writes) begin(req Write) *api.Error {
 	if len(w.pending) >= maxPending {
 		return api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))
 	}
+	if fault := checkOrder(w.c, req); fault != nil {
+		return fault
+	}
 	set := w.newSet(req)
 	edits, fault := w.complete(req.Edits)
 	if fault != nil {
@@ -126,6 +129,7 @@ func (w *writes) commit(req Write, set [16]byte, changes []crdt.Change, answer A
 		answer.Set = hex.EncodeToString(set[:6])
 		recordAudit(w.c, req, set)
 	}
+	recordOrder(w.c, req, set, answer.Set != "")
 	if answer.Set == "" {
 		w.c.answers = append(w.c.answers, answer)
 		return
@@ -232,10 +236,19 @@ func guard(edit Edit, old *crdt.Object, exists bool) *api.Error {
 		return api.Errorf(api.AlreadyExists, "%s already exists; change it with `peer apply`, or choose another name", edit.Key)
 	case (edit.MustExist || edit.Kind != EditApply) && !exists:
 		return api.Errorf(api.NotFound, "%s does not exist; list the existing objects with `peer get`", edit.Key)
+	case edit.Seen != "" && edit.Seen != seenOf(old, exists):
+		return api.Errorf(api.Overtaken, "someone has changed %s since the files were read; nothing was changed. Try again", edit.Key)
 	case !edit.Base.IsZero() && exists && !slices.Contains(old.Heads(), edit.Base):
 		return api.Errorf(api.Conflict, "%s was changed in the meantime; see `peer history %s`, and edit it again", edit.Key, edit.Key)
 	}
 	return nil
+}
+
+func seenOf(o *crdt.Object, exists bool) string {
+	if !exists {
+		return api.SeenNone
+	}
+	return api.Seen(engine.ShortID(o), o.Current())
 }
 
 // ownedByParent refuses to change the spec of a child or to delete it: its parent's loop owns it

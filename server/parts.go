@@ -54,6 +54,7 @@ func (s *Server) assemble() *Server {
 	s.changes = changes.Writer{
 		Core: cfg.Driver, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges, Trail: s.trail, Secrets: s.secrets,
 		Read: s.read, Snapshots: snapshots.Taker{TakeOn: s.takeSnapshotOn, DiscardOn: s.discardData}, Volumes: s.Volumes, Warn: cfg.Warn,
+		TakeTurn: s.turns.Take,
 	}
 
 	s.restorer = snapshots.Restorer{Read: s.read, Privileges: s.privileges, Volumes: s.Volumes}

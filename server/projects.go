@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/server/internal/present"
 )
 
@@ -18,6 +19,9 @@ func (s *Server) FailRevision(ctx context.Context, req *apiv1.FailRevisionReques
 	out := &apiv1.FailRevisionResponse{}
 	var change project.Change
 	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+		if fault := supersededFault(ctx, c, req.GetProject(), req.GetChangeSet()); fault != nil {
+			return fault
+		}
 		if req.GetReason() == "" && !project.HasFailedLately(c, req.GetChangeSet()) { // as after each deploy, so it has to be cheap
 			return nil
 		}
@@ -39,7 +43,7 @@ func (s *Server) FailRevision(ctx context.Context, req *apiv1.FailRevisionReques
 		return out, err
 	}
 
-	done, err := s.changes.Write(ctx, setOfChange(req.GetAuthor(), change))
+	done, err := s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +52,20 @@ func (s *Server) FailRevision(ctx context.Context, req *apiv1.FailRevisionReques
 		out.Applied = done
 	}
 	return out, nil
+}
+
+// supersededFault returns the error for a change set that has lost against a concurrent one.
+func supersededFault(ctx context.Context, c *peer.Core, namespace, set string) *api.Error {
+	if namespace == "" || !access.CallerOf(ctx).Has(access.Need{Right: access.Read, Namespace: namespace}) {
+		return nil
+	}
+	winner := project.Winners(c, namespace)[set]
+	if winner == "" {
+		return nil
+	}
+	const format = "change set %s was written at the same time, and has won, so this change is not in force; " +
+		"see `peer history project/%s`, and deploy again if you still want it"
+	return api.Errorf(api.NotInForce, format, winner, namespace)
 }
 
 // revisionToEnd returns a change set with its recorded outcome. It fails unless the caller may change all its objects.

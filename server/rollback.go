@@ -22,31 +22,27 @@ import (
 // Rollback restores an earlier spec of one object or a revision of a project, or undoes a whole change set.
 func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*apiv1.ApplyResponse, error) {
 	var change rollback.Change
-	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		change, fault = rollbackOf(ctx, c, req)
-		change.Edits = rollback.WithVersions(c, change.Edits)
-		return fault
+	out, err := s.changes.WritePlanned(ctx, func() (changes.Set, error) {
+		err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+			change, fault = rollbackOf(ctx, c, req)
+			change.Edits = rollback.WithVersions(c, change.Edits)
+			return fault
+		})
+		return setOfRollback(req, change), err
 	})
 	if err != nil {
 		return nil, err
 	}
 
-	out, err := s.writeRollback(ctx, req, change)
-	if err == nil {
-		s.nameRestored(ctx, out.Outcomes, change.Edits)
-	}
-	return out, err
+	out.Warnings = append(out.Warnings, change.Warnings...)
+	s.nameRestored(ctx, out.Outcomes, change.Edits)
+	return out, nil
 }
 
-func (s *Server) writeRollback(ctx context.Context, req *apiv1.RollbackRequest, change rollback.Change) (*apiv1.ApplyResponse, error) {
+func setOfRollback(req *apiv1.RollbackRequest, change rollback.Change) changes.Set {
 	set := changes.Set{Author: req.GetAuthor(), Message: cmp.Or(req.GetMessage(), change.Message), Edits: change.Edits, Mode: change.Mode}
 	set.Record.Note = audit.Note{Rollback: true, Restores: change.Restores, Undoes: change.Undoes}
-
-	out, err := s.changes.Write(ctx, set)
-	if err == nil {
-		out.Warnings = append(out.Warnings, change.Warnings...)
-	}
-	return out, err
+	return set
 }
 
 func rollbackOf(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (rollback.Change, *api.Error) {
@@ -79,10 +75,11 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 		return out, err
 	}
 
-	out.Applied, err = s.writeRollback(ctx, req.GetRollback(), change)
+	out.Applied, err = s.changes.Write(ctx, setOfRollback(req.GetRollback(), change))
 	if err != nil {
 		return nil, err
 	}
+	out.Applied.Warnings = append(out.Applied.Warnings, change.Warnings...)
 	out.Applied.Outcomes = slices.DeleteFunc(out.Applied.Outcomes, func(o *apiv1.Outcome) bool {
 		return !slices.ContainsFunc(out.Specs, func(spec *apiv1.Outcome) bool { return wire.KeyOf(spec.GetKey()) == wire.KeyOf(o.GetKey()) })
 	})

@@ -34,6 +34,7 @@ import (
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server/internal/cache"
 	"starling.dev/starling/server/internal/oneoff"
+	"starling.dev/starling/server/internal/turns"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes"
 )
@@ -137,6 +138,7 @@ type Server struct {
 	privileges *access.Privileges
 	trail      *trail.Trail
 	oneOffs    *oneoff.Pods
+	turns      *turns.Turns
 	// weakPoints is the answer that each `peer status` asks for.
 	weakPoints *cache.Slow[*apiv1.PlanLossResponse]
 	// forMachines says that the callers are other machines, of either rank, not people.
@@ -153,6 +155,7 @@ func New(cfg Config) (*Server, error) {
 	s.authors, s.privileges = access.Authors{Trust: cfg.Trust, Self: s.self}, &access.Privileges{}
 	s.trail = trail.New(s.authors, cfg.Driver.Write, cfg.Logger)
 	s.oneOffs = &oneoff.Pods{Read: s.read, Write: cfg.Driver.Write, Privileges: s.privileges, Log: cfg.Logger}
+	s.turns = &turns.Turns{Read: s.read, Turned: cfg.Driver.Turned, Open: s.openTurn}
 	s.board = s.newBoard()
 	return s.assemble(), nil
 }

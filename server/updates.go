@@ -31,14 +31,18 @@ func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.A
 	change.Message = cmp.Or(req.GetMessage(), change.Message)
 	change.Snapshot = !req.GetNoSnapshot()
 	change.Record.Namespace, change.Record.TrialMs = key.Namespace, req.GetTrialMs()
-	return s.changes.Write(ctx, setOfChange(req.GetAuthor(), change))
+	return s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
 }
 
 // Commit writes a change that no person has asked for. That needs a majority of the voters to have this machine's revisions of the
 // objects in basis. It checks no rights.
 func Commit(ctx context.Context, s *Server, author string, change project.Change, basis []api.Key) error {
+	if change.Whole != nil {
+		return s.changes.Settle(ctx, change)
+	}
+
 	voters := updater.Voters{Read: s.read, StatusOn: s.statusOn}
-	set := setOfChange(author, change)
+	set := changes.SetOf(author, change)
 	set.TagPrefix = record.UpdateTag
 	set.Precondition = func(ctx context.Context) error { return voters.Confirm(ctx, basis) }
 
@@ -52,14 +56,6 @@ func Commit(ctx context.Context, s *Server, author string, change project.Change
 func CommitUpdate(ctx context.Context, s *Server, change updater.Change) error {
 	all := project.Change{Edits: []peer.Edit{change.Edit}, Message: change.Message, Snapshot: change.Snapshot}
 	return Commit(ctx, s, updater.Author, all, []api.Key{change.Edit.Key})
-}
-
-func setOfChange(author string, change project.Change) changes.Set {
-	set := changes.Set{Author: author, Message: change.Message, Edits: change.Edits, Record: change.Record}
-	if change.Snapshot {
-		set.Snapshots = changes.AllSnapshots
-	}
-	return set
 }
 
 // statusOn is like Status, on any machine.

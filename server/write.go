@@ -77,7 +77,7 @@ func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
 	for _, e := range req.GetEdits() {
 		edit := peer.Edit{
 			Key: wire.KeyOf(e.GetKey()), Fields: api.Fields(e.GetFields()), Unset: e.GetUnset(),
-			MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(),
+			MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(), Seen: e.GetSeen(),
 		}
 		switch e.GetKind() {
 		case apiv1.EditKind_EDIT_KIND_PATCH:

@@ -119,7 +119,7 @@ func (f *following) commit(_ context.Context, change project.Change, _ []api.Key
 			edits = append(edits, take.Mark(fmt.Sprint(f.updates), at.clock()))
 		}
 	}
-	write := peer.Write{Author: api.ProgramAuthor + "update", Message: change.Message, Edits: edits}
+	write := peer.Write{Author: api.ProgramAuthor + "update", Message: change.Message, Edits: edits, Whole: change.Whole}
 	if change.Record.Action = audit.Change; change.Record.Note != (audit.Note{}) {
 		write.Audit = change.Record.Encode()
 	}

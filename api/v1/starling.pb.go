@@ -296,7 +296,9 @@ type Edit struct {
 	Implied      bool                   `protobuf:"varint,9,opt,name=implied,proto3" json:"implied,omitempty"`                  // of a deletion: the person has named a project or a file, not the object. A backup's password stays then
 	// Of a secret: what the edit's values are, and so which of the secret's other values go. "spec": a file of specs; those of an earlier
 	// one go. "htpasswd": likewise. "all": all values; any other goes. Empty: none goes. Older peers ignore this.
-	ValuesAre     string `protobuf:"bytes,10,opt,name=values_are,json=valuesAre,proto3" json:"values_are,omitempty"`
+	ValuesAre string `protobuf:"bytes,10,opt,name=values_are,json=valuesAre,proto3" json:"values_are,omitempty"`
+	// The object as the author saw it: ID@REV, or "none". If it differs by now, the change set fails with the code Overtaken. Empty: any.
+	Seen          string `protobuf:"bytes,11,opt,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -397,6 +399,13 @@ func (x *Edit) GetImplied() bool {
 func (x *Edit) GetValuesAre() string {
 	if x != nil {
 		return x.ValuesAre
+	}
+	return ""
+}
+
+func (x *Edit) GetSeen() string {
+	if x != nil {
+		return x.Seen
 	}
 	return ""
 }
@@ -1817,19 +1826,74 @@ func (x *RollbackRequest) GetOnly() []*Key {
 	return nil
 }
 
+// The writer names the project. The voter answers at once with an empty message, and with its entries when it gives the turn. The writer
+// ends the turn with its own entries.
+type Turn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	Entries       [][]byte               `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"` // the newest ones of the project's order that the sender has
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Turn) Reset() {
+	*x = Turn{}
+	mi := &file_starling_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Turn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Turn) ProtoMessage() {}
+
+func (x *Turn) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Turn.ProtoReflect.Descriptor instead.
+func (*Turn) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Turn) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *Turn) GetEntries() [][]byte {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
 type FailRevisionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ChangeSet     string                 `protobuf:"bytes,1,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                // empty: write nothing, and only answer whether a failure was recorded in the last day
 	GoBack        bool                   `protobuf:"varint,3,opt,name=go_back,json=goBack,proto3" json:"go_back,omitempty"` // undo the change set, if that is safe for the data
 	Author        string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	Project       string                 `protobuf:"bytes,5,opt,name=project,proto3" json:"project,omitempty"` // of the change set. With it, the call fails with the code NotInForce if a concurrent change set has won
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailRevisionRequest) Reset() {
 	*x = FailRevisionRequest{}
-	mi := &file_starling_proto_msgTypes[20]
+	mi := &file_starling_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1841,7 +1905,7 @@ func (x *FailRevisionRequest) String() string {
 func (*FailRevisionRequest) ProtoMessage() {}
 
 func (x *FailRevisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[20]
+	mi := &file_starling_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1854,7 +1918,7 @@ func (x *FailRevisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRevisionRequest.ProtoReflect.Descriptor instead.
 func (*FailRevisionRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{20}
+	return file_starling_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FailRevisionRequest) GetChangeSet() string {
@@ -1885,6 +1949,13 @@ func (x *FailRevisionRequest) GetAuthor() string {
 	return ""
 }
 
+func (x *FailRevisionRequest) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
 type FailRevisionResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Reason  string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`   // of the recorded failure; empty if there is none
@@ -1898,7 +1969,7 @@ type FailRevisionResponse struct {
 
 func (x *FailRevisionResponse) Reset() {
 	*x = FailRevisionResponse{}
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +1981,7 @@ func (x *FailRevisionResponse) String() string {
 func (*FailRevisionResponse) ProtoMessage() {}
 
 func (x *FailRevisionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +1994,7 @@ func (x *FailRevisionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRevisionResponse.ProtoReflect.Descriptor instead.
 func (*FailRevisionResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{21}
+	return file_starling_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FailRevisionResponse) GetReason() string {
@@ -1967,7 +2038,7 @@ type UpdateRequest struct {
 
 func (x *UpdateRequest) Reset() {
 	*x = UpdateRequest{}
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1979,7 +2050,7 @@ func (x *UpdateRequest) String() string {
 func (*UpdateRequest) ProtoMessage() {}
 
 func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1992,7 +2063,7 @@ func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{22}
+	return file_starling_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UpdateRequest) GetKey() *Key {
@@ -2042,7 +2113,7 @@ type RollbackWithDataRequest struct {
 
 func (x *RollbackWithDataRequest) Reset() {
 	*x = RollbackWithDataRequest{}
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2125,7 @@ func (x *RollbackWithDataRequest) String() string {
 func (*RollbackWithDataRequest) ProtoMessage() {}
 
 func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2138,7 @@ func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackWithDataRequest.ProtoReflect.Descriptor instead.
 func (*RollbackWithDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{23}
+	return file_starling_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RollbackWithDataRequest) GetRollback() *RollbackRequest {
@@ -2099,7 +2170,7 @@ type RollbackWithDataResponse struct {
 
 func (x *RollbackWithDataResponse) Reset() {
 	*x = RollbackWithDataResponse{}
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2182,7 @@ func (x *RollbackWithDataResponse) String() string {
 func (*RollbackWithDataResponse) ProtoMessage() {}
 
 func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2195,7 @@ func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackWithDataResponse.ProtoReflect.Descriptor instead.
 func (*RollbackWithDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{24}
+	return file_starling_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RollbackWithDataResponse) GetChangeSet() string {
@@ -2195,7 +2266,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2278,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2291,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{25}
+	return file_starling_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetRequest) GetKind() string {
@@ -2292,7 +2363,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2375,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2388,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{26}
+	return file_starling_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Object) GetKey() *Key {
@@ -2414,7 +2485,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2497,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2510,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{27}
+	return file_starling_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Conflict) GetPath() string {
@@ -2466,7 +2537,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2478,7 +2549,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2491,7 +2562,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{28}
+	return file_starling_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetResponse) GetObjects() []*Object {
@@ -2533,7 +2604,7 @@ type StepStatus struct {
 
 func (x *StepStatus) Reset() {
 	*x = StepStatus{}
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2545,7 +2616,7 @@ func (x *StepStatus) String() string {
 func (*StepStatus) ProtoMessage() {}
 
 func (x *StepStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2558,7 +2629,7 @@ func (x *StepStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepStatus.ProtoReflect.Descriptor instead.
 func (*StepStatus) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{29}
+	return file_starling_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StepStatus) GetStep() string {
@@ -2695,7 +2766,7 @@ type ObjectState struct {
 
 func (x *ObjectState) Reset() {
 	*x = ObjectState{}
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2778,7 @@ func (x *ObjectState) String() string {
 func (*ObjectState) ProtoMessage() {}
 
 func (x *ObjectState) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2791,7 @@ func (x *ObjectState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectState.ProtoReflect.Descriptor instead.
 func (*ObjectState) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{30}
+	return file_starling_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ObjectState) GetObject() *Object {
@@ -2782,7 +2853,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2794,7 +2865,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2807,7 +2878,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{31}
+	return file_starling_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StatusRequest) GetKey() *Key {
@@ -2876,7 +2947,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2959,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2972,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{32}
+	return file_starling_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StatusResponse) GetObjects() []*ObjectState {
@@ -2972,7 +3043,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3055,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3068,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{33}
+	return file_starling_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Traffic) GetWindowMs() int64 {
@@ -3038,7 +3109,7 @@ type TrafficFigures struct {
 
 func (x *TrafficFigures) Reset() {
 	*x = TrafficFigures{}
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3050,7 +3121,7 @@ func (x *TrafficFigures) String() string {
 func (*TrafficFigures) ProtoMessage() {}
 
 func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3063,7 +3134,7 @@ func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrafficFigures.ProtoReflect.Descriptor instead.
 func (*TrafficFigures) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{34}
+	return file_starling_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TrafficFigures) GetPath() string {
@@ -3131,7 +3202,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3214,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3227,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{35}
+	return file_starling_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WhyRequest) GetKey() *Key {
@@ -3176,7 +3247,7 @@ type WhyLink struct {
 
 func (x *WhyLink) Reset() {
 	*x = WhyLink{}
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3259,7 @@ func (x *WhyLink) String() string {
 func (*WhyLink) ProtoMessage() {}
 
 func (x *WhyLink) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3272,7 @@ func (x *WhyLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyLink.ProtoReflect.Descriptor instead.
 func (*WhyLink) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{36}
+	return file_starling_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WhyLink) GetStep() *StepStatus {
@@ -3237,7 +3308,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3249,7 +3320,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3262,7 +3333,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{37}
+	return file_starling_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WhyResponse) GetVerdict() string {
@@ -3353,7 +3424,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3436,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3449,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{38}
+	return file_starling_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Fault) GetSentence() string {
@@ -3410,7 +3481,7 @@ type TunnelsRequest struct {
 
 func (x *TunnelsRequest) Reset() {
 	*x = TunnelsRequest{}
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3493,7 @@ func (x *TunnelsRequest) String() string {
 func (*TunnelsRequest) ProtoMessage() {}
 
 func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3506,7 @@ func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsRequest.ProtoReflect.Descriptor instead.
 func (*TunnelsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{39}
+	return file_starling_proto_rawDescGZIP(), []int{40}
 }
 
 type TunnelsResponse struct {
@@ -3449,7 +3520,7 @@ type TunnelsResponse struct {
 
 func (x *TunnelsResponse) Reset() {
 	*x = TunnelsResponse{}
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3461,7 +3532,7 @@ func (x *TunnelsResponse) String() string {
 func (*TunnelsResponse) ProtoMessage() {}
 
 func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3474,7 +3545,7 @@ func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsResponse.ProtoReflect.Descriptor instead.
 func (*TunnelsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{40}
+	return file_starling_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TunnelsResponse) GetPort() uint32 {
@@ -3516,7 +3587,7 @@ type Tunnel struct {
 
 func (x *Tunnel) Reset() {
 	*x = Tunnel{}
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3528,7 +3599,7 @@ func (x *Tunnel) String() string {
 func (*Tunnel) ProtoMessage() {}
 
 func (x *Tunnel) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3541,7 +3612,7 @@ func (x *Tunnel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tunnel.ProtoReflect.Descriptor instead.
 func (*Tunnel) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{41}
+	return file_starling_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Tunnel) GetMachine() string {
@@ -3623,7 +3694,7 @@ type RoundTripsRequest struct {
 
 func (x *RoundTripsRequest) Reset() {
 	*x = RoundTripsRequest{}
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +3706,7 @@ func (x *RoundTripsRequest) String() string {
 func (*RoundTripsRequest) ProtoMessage() {}
 
 func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +3719,7 @@ func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsRequest.ProtoReflect.Descriptor instead.
 func (*RoundTripsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{42}
+	return file_starling_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RoundTripsRequest) GetMachines() []string {
@@ -3669,7 +3740,7 @@ type RoundTripsResponse struct {
 
 func (x *RoundTripsResponse) Reset() {
 	*x = RoundTripsResponse{}
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3681,7 +3752,7 @@ func (x *RoundTripsResponse) String() string {
 func (*RoundTripsResponse) ProtoMessage() {}
 
 func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3694,7 +3765,7 @@ func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsResponse.ProtoReflect.Descriptor instead.
 func (*RoundTripsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{43}
+	return file_starling_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RoundTripsResponse) GetMachines() []string {
@@ -3730,7 +3801,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3742,7 +3813,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3755,7 +3826,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{44}
+	return file_starling_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RoundTrip) GetFrom() string {
@@ -3801,7 +3872,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +3884,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +3897,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{45}
+	return file_starling_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HistoryRequest) GetKey() *Key {
@@ -3904,7 +3975,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3916,7 +3987,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3929,7 +4000,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{46}
+	return file_starling_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *HistoryEntry) GetKey() *Key {
@@ -4063,7 +4134,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4075,7 +4146,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4088,7 +4159,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{47}
+	return file_starling_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *HistoryResponse) GetEntries() []*HistoryEntry {
@@ -4138,7 +4209,7 @@ type Revision struct {
 
 func (x *Revision) Reset() {
 	*x = Revision{}
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4150,7 +4221,7 @@ func (x *Revision) String() string {
 func (*Revision) ProtoMessage() {}
 
 func (x *Revision) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4163,7 +4234,7 @@ func (x *Revision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revision.ProtoReflect.Descriptor instead.
 func (*Revision) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{48}
+	return file_starling_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Revision) GetNumber() uint32 {
@@ -4250,7 +4321,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4333,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4346,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{49}
+	return file_starling_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *EventsRequest) GetKey() *Key {
@@ -4338,7 +4409,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4350,7 +4421,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4363,7 +4434,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{50}
+	return file_starling_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Event) GetKey() *Key {
@@ -4449,7 +4520,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4461,7 +4532,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4474,7 +4545,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{51}
+	return file_starling_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WatchRequest) GetKind() string {
@@ -4520,7 +4591,7 @@ type OverviewRequest struct {
 
 func (x *OverviewRequest) Reset() {
 	*x = OverviewRequest{}
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +4603,7 @@ func (x *OverviewRequest) String() string {
 func (*OverviewRequest) ProtoMessage() {}
 
 func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +4616,7 @@ func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
 func (*OverviewRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{52}
+	return file_starling_proto_rawDescGZIP(), []int{53}
 }
 
 type OverviewResponse struct {
@@ -4562,7 +4633,7 @@ type OverviewResponse struct {
 
 func (x *OverviewResponse) Reset() {
 	*x = OverviewResponse{}
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4645,7 @@ func (x *OverviewResponse) String() string {
 func (*OverviewResponse) ProtoMessage() {}
 
 func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4658,7 @@ func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewResponse.ProtoReflect.Descriptor instead.
 func (*OverviewResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{53}
+	return file_starling_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *OverviewResponse) GetObjects() []*Summary {
@@ -4655,7 +4726,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4738,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4751,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{54}
+	return file_starling_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Summary) GetObject() *Object {
@@ -4758,7 +4829,7 @@ type ForkInfo struct {
 
 func (x *ForkInfo) Reset() {
 	*x = ForkInfo{}
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4770,7 +4841,7 @@ func (x *ForkInfo) String() string {
 func (*ForkInfo) ProtoMessage() {}
 
 func (x *ForkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4783,7 +4854,7 @@ func (x *ForkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkInfo.ProtoReflect.Descriptor instead.
 func (*ForkInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{55}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ForkInfo) GetSource() string {
@@ -4822,7 +4893,7 @@ type PodGroup struct {
 
 func (x *PodGroup) Reset() {
 	*x = PodGroup{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4834,7 +4905,7 @@ func (x *PodGroup) String() string {
 func (*PodGroup) ProtoMessage() {}
 
 func (x *PodGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4847,7 +4918,7 @@ func (x *PodGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodGroup.ProtoReflect.Descriptor instead.
 func (*PodGroup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PodGroup) GetVerdict() string {
@@ -4904,7 +4975,7 @@ type GroupedPod struct {
 
 func (x *GroupedPod) Reset() {
 	*x = GroupedPod{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4916,7 +4987,7 @@ func (x *GroupedPod) String() string {
 func (*GroupedPod) ProtoMessage() {}
 
 func (x *GroupedPod) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4929,7 +5000,7 @@ func (x *GroupedPod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupedPod.ProtoReflect.Descriptor instead.
 func (*GroupedPod) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *GroupedPod) GetName() string {
@@ -4975,7 +5046,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4987,7 +5058,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5000,7 +5071,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Problem) GetId() string {
@@ -5068,7 +5139,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5080,7 +5151,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5093,7 +5164,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *LogsRequest) GetKey() *Key {
@@ -5195,7 +5266,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5207,7 +5278,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5220,7 +5291,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LogLine) GetTimeNs() int64 {
@@ -5287,7 +5358,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5299,7 +5370,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5312,7 +5383,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -5370,7 +5441,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5382,7 +5453,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5395,7 +5466,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -5480,7 +5551,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5492,7 +5563,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5505,7 +5576,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -5546,7 +5617,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5558,7 +5629,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5571,7 +5642,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -5598,7 +5669,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5610,7 +5681,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5623,7 +5694,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -5655,7 +5726,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5667,7 +5738,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5680,7 +5751,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -5737,7 +5808,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5749,7 +5820,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5762,7 +5833,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -5801,7 +5872,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5813,7 +5884,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5826,7 +5897,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 type MachineInfo struct {
@@ -5855,7 +5926,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +5938,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +5951,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -6020,7 +6091,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6032,7 +6103,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6045,7 +6116,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -6081,7 +6152,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6093,7 +6164,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6106,7 +6177,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -6150,7 +6221,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6162,7 +6233,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6175,7 +6246,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -6226,7 +6297,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6238,7 +6309,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6251,7 +6322,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -6298,7 +6369,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6310,7 +6381,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6323,7 +6394,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -6343,7 +6414,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6355,7 +6426,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6368,7 +6439,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -6395,7 +6466,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6407,7 +6478,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6420,7 +6491,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -6445,7 +6516,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6457,7 +6528,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6470,7 +6541,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 type ResetQuorumResponse struct {
@@ -6482,7 +6553,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6494,7 +6565,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6507,7 +6578,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -6526,7 +6597,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6538,7 +6609,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6551,7 +6622,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -6570,7 +6641,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6582,7 +6653,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6595,7 +6666,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -6614,7 +6685,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6626,7 +6697,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6639,7 +6710,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -6658,7 +6729,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6741,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6754,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -6701,7 +6772,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6713,7 +6784,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6726,7 +6797,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 type Image struct {
@@ -6743,7 +6814,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6755,7 +6826,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6768,7 +6839,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Image) GetName() string {
@@ -6823,7 +6894,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6835,7 +6906,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6848,7 +6919,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -6874,7 +6945,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6886,7 +6957,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6899,7 +6970,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -6930,7 +7001,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6942,7 +7013,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6955,7 +7026,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -7053,7 +7124,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7065,7 +7136,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7078,7 +7149,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -7157,7 +7228,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7169,7 +7240,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7182,7 +7253,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -7230,7 +7301,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7242,7 +7313,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7255,7 +7326,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -7285,7 +7356,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7297,7 +7368,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7310,7 +7381,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -7360,7 +7431,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7372,7 +7443,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7385,7 +7456,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Series) GetName() string {
@@ -7415,7 +7486,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7427,7 +7498,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7440,7 +7511,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -7486,7 +7557,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7498,7 +7569,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7511,7 +7582,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -7581,7 +7652,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7593,7 +7664,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7606,7 +7677,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -7695,7 +7766,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +7778,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +7791,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -7780,7 +7851,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7792,7 +7863,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7805,7 +7876,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -7833,7 +7904,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7845,7 +7916,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7858,7 +7929,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Finding) GetWhat() string {
@@ -7977,7 +8048,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7989,7 +8060,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8002,7 +8073,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -8039,7 +8110,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8051,7 +8122,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8064,7 +8135,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -8112,7 +8183,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8124,7 +8195,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8137,7 +8208,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -8162,7 +8233,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8174,7 +8245,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8187,7 +8258,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 type DebugResponse struct {
@@ -8201,7 +8272,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8213,7 +8284,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8226,7 +8297,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -8260,7 +8331,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8272,7 +8343,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8285,7 +8356,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -8332,7 +8403,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8344,7 +8415,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8357,7 +8428,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *LoopStep) GetName() string {
@@ -8530,7 +8601,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8542,7 +8613,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8555,7 +8626,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *StepCall) GetSession() string {
@@ -8666,7 +8737,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8678,7 +8749,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8691,7 +8762,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *StepResult) GetSession() string {
@@ -8768,7 +8839,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8780,7 +8851,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8793,7 +8864,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -8818,7 +8889,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8830,7 +8901,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8843,7 +8914,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 type ExplainRequest struct {
@@ -8856,7 +8927,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8868,7 +8939,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8881,7 +8952,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -8911,7 +8982,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8923,7 +8994,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8936,7 +9007,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -8984,7 +9055,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8996,7 +9067,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9009,7 +9080,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -9038,7 +9109,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9050,7 +9121,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9063,7 +9134,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -9105,7 +9176,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9117,7 +9188,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9130,7 +9201,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Release) GetVersion() string {
@@ -9162,7 +9233,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9174,7 +9245,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9187,7 +9258,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 type HealthResponse struct {
@@ -9201,7 +9272,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9213,7 +9284,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9226,7 +9297,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -9261,7 +9332,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9273,7 +9344,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9286,7 +9357,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Check) GetFault() string {
@@ -9318,7 +9389,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9330,7 +9401,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9343,7 +9414,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 type RevealRequest struct {
@@ -9357,7 +9428,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9369,7 +9440,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9382,7 +9453,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -9415,7 +9486,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9427,7 +9498,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9440,7 +9511,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -9462,7 +9533,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9474,7 +9545,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9487,7 +9558,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -9531,7 +9602,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9543,7 +9614,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9556,7 +9627,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -9604,7 +9675,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9616,7 +9687,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9629,7 +9700,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -9655,7 +9726,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9667,7 +9738,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9680,7 +9751,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{124}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -9698,7 +9769,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9710,7 +9781,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9723,7 +9794,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{125}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 type VolumesResponse struct {
@@ -9736,7 +9807,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9748,7 +9819,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9761,7 +9832,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{126}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -9802,7 +9873,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9814,7 +9885,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9827,7 +9898,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{127}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -9949,7 +10020,7 @@ type TakeSnapshotRequest struct {
 
 func (x *TakeSnapshotRequest) Reset() {
 	*x = TakeSnapshotRequest{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9961,7 +10032,7 @@ func (x *TakeSnapshotRequest) String() string {
 func (*TakeSnapshotRequest) ProtoMessage() {}
 
 func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9974,7 +10045,7 @@ func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*TakeSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *TakeSnapshotRequest) GetKey() *Key {
@@ -10034,7 +10105,7 @@ type ForkRequest struct {
 
 func (x *ForkRequest) Reset() {
 	*x = ForkRequest{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10046,7 +10117,7 @@ func (x *ForkRequest) String() string {
 func (*ForkRequest) ProtoMessage() {}
 
 func (x *ForkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10059,7 +10130,7 @@ func (x *ForkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkRequest.ProtoReflect.Descriptor instead.
 func (*ForkRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ForkRequest) GetSource() string {
@@ -10168,7 +10239,7 @@ type ForkResponse struct {
 
 func (x *ForkResponse) Reset() {
 	*x = ForkResponse{}
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10180,7 +10251,7 @@ func (x *ForkResponse) String() string {
 func (*ForkResponse) ProtoMessage() {}
 
 func (x *ForkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10193,7 +10264,7 @@ func (x *ForkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkResponse.ProtoReflect.Descriptor instead.
 func (*ForkResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{130}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ForkResponse) GetExisted() bool {
@@ -10264,7 +10335,7 @@ type VolumeSnapshot struct {
 
 func (x *VolumeSnapshot) Reset() {
 	*x = VolumeSnapshot{}
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10276,7 +10347,7 @@ func (x *VolumeSnapshot) String() string {
 func (*VolumeSnapshot) ProtoMessage() {}
 
 func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10289,7 +10360,7 @@ func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
 func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{131}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *VolumeSnapshot) GetKey() *Key {
@@ -10375,7 +10446,7 @@ type DiscardDataRequest struct {
 
 func (x *DiscardDataRequest) Reset() {
 	*x = DiscardDataRequest{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10387,7 +10458,7 @@ func (x *DiscardDataRequest) String() string {
 func (*DiscardDataRequest) ProtoMessage() {}
 
 func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10400,7 +10471,7 @@ func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataRequest.ProtoReflect.Descriptor instead.
 func (*DiscardDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DiscardDataRequest) GetKey() *Key {
@@ -10446,7 +10517,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10458,7 +10529,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10471,7 +10542,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 type DuplicateDataRequest struct {
@@ -10486,7 +10557,7 @@ type DuplicateDataRequest struct {
 
 func (x *DuplicateDataRequest) Reset() {
 	*x = DuplicateDataRequest{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10498,7 +10569,7 @@ func (x *DuplicateDataRequest) String() string {
 func (*DuplicateDataRequest) ProtoMessage() {}
 
 func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10511,7 +10582,7 @@ func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateDataRequest.ProtoReflect.Descriptor instead.
 func (*DuplicateDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *DuplicateDataRequest) GetKey() *Key {
@@ -10551,7 +10622,7 @@ type DuplicateDataResponse struct {
 
 func (x *DuplicateDataResponse) Reset() {
 	*x = DuplicateDataResponse{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10563,7 +10634,7 @@ func (x *DuplicateDataResponse) String() string {
 func (*DuplicateDataResponse) ProtoMessage() {}
 
 func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10576,7 +10647,7 @@ func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateDataResponse.ProtoReflect.Descriptor instead.
 func (*DuplicateDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DuplicateDataResponse) GetName() string {
@@ -10599,7 +10670,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10611,7 +10682,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10624,7 +10695,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10672,7 +10743,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10684,7 +10755,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10697,7 +10768,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -10725,7 +10796,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10737,7 +10808,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10750,7 +10821,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -10784,7 +10855,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10796,7 +10867,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10809,7 +10880,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *UserRole) GetRole() string {
@@ -10837,7 +10908,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10849,7 +10920,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10862,7 +10933,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -10905,7 +10976,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10917,7 +10988,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10930,7 +11001,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -11023,7 +11094,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11035,7 +11106,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11048,7 +11119,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -11104,7 +11175,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11116,7 +11187,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11129,7 +11200,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *UserInfo) GetName() string {
@@ -11210,7 +11281,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11222,7 +11293,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11235,7 +11306,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 type UsersResponse struct {
@@ -11249,7 +11320,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11261,7 +11332,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11274,7 +11345,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -11312,7 +11383,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11324,7 +11395,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11337,7 +11408,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11386,7 +11457,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11398,7 +11469,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11411,7 +11482,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11444,7 +11515,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11456,7 +11527,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11469,7 +11540,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{148}
+	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11487,7 +11558,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11499,7 +11570,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11512,7 +11583,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{149}
+	return file_starling_proto_rawDescGZIP(), []int{150}
 }
 
 type AwaitMaintenanceRequest struct {
@@ -11527,7 +11598,7 @@ type AwaitMaintenanceRequest struct {
 
 func (x *AwaitMaintenanceRequest) Reset() {
 	*x = AwaitMaintenanceRequest{}
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11539,7 +11610,7 @@ func (x *AwaitMaintenanceRequest) String() string {
 func (*AwaitMaintenanceRequest) ProtoMessage() {}
 
 func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11552,7 +11623,7 @@ func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceRequest.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{150}
+	return file_starling_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *AwaitMaintenanceRequest) GetKey() *Key {
@@ -11596,7 +11667,7 @@ type AwaitMaintenanceResponse struct {
 
 func (x *AwaitMaintenanceResponse) Reset() {
 	*x = AwaitMaintenanceResponse{}
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11608,7 +11679,7 @@ func (x *AwaitMaintenanceResponse) String() string {
 func (*AwaitMaintenanceResponse) ProtoMessage() {}
 
 func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11621,7 +11692,7 @@ func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceResponse.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{151}
+	return file_starling_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *AwaitMaintenanceResponse) GetReplaced() bool {
@@ -11662,7 +11733,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11674,7 +11745,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11687,7 +11758,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{152}
+	return file_starling_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11712,7 +11783,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11724,7 +11795,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11737,7 +11808,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{153}
+	return file_starling_proto_rawDescGZIP(), []int{154}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -11760,7 +11831,7 @@ const file_starling_proto_rawDesc = "" +
 	"askManager\x1a@\n" +
 	"\x12SilentSinceMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xaa\x03\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xbe\x03\n" +
 	"\x04Edit\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.starling.v1.EditKindR\x04kind\x12\"\n" +
 	"\x03key\x18\x02 \x01(\v2\x10.starling.v1.KeyR\x03key\x125\n" +
@@ -11774,7 +11845,8 @@ const file_starling_proto_rawDesc = "" +
 	"\aimplied\x18\t \x01(\bR\aimplied\x12\x1d\n" +
 	"\n" +
 	"values_are\x18\n" +
-	" \x01(\tR\tvaluesAre\x1a9\n" +
+	" \x01(\tR\tvaluesAre\x12\x12\n" +
+	"\x04seen\x18\v \x01(\tR\x04seen\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
@@ -11905,13 +11977,17 @@ const file_starling_proto_rawDesc = "" +
 	"change_set\x18\x03 \x01(\tR\tchangeSet\x12\x18\n" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
 	"\x06author\x18\x05 \x01(\tR\x06author\x12$\n" +
-	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\"}\n" +
+	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\":\n" +
+	"\x04Turn\x12\x18\n" +
+	"\aproject\x18\x01 \x01(\tR\aproject\x12\x18\n" +
+	"\aentries\x18\x02 \x03(\fR\aentries\"\x97\x01\n" +
 	"\x13FailRevisionRequest\x12\x1d\n" +
 	"\n" +
 	"change_set\x18\x01 \x01(\tR\tchangeSet\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x17\n" +
 	"\ago_back\x18\x03 \x01(\bR\x06goBack\x12\x16\n" +
-	"\x06author\x18\x04 \x01(\tR\x06author\"\x94\x01\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\x12\x18\n" +
+	"\aproject\x18\x05 \x01(\tR\aproject\"\x94\x01\n" +
 	"\x14FailRevisionResponse\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06undone\x18\x02 \x01(\bR\x06undone\x124\n" +
@@ -12803,7 +12879,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\xcf\"\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\x85#\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -12844,7 +12920,8 @@ const file_starling_proto_rawDesc = "" +
 	"\aTunnels\x12\x1b.starling.v1.TunnelsRequest\x1a\x1c.starling.v1.TunnelsResponse\x12M\n" +
 	"\n" +
 	"RoundTrips\x12\x1e.starling.v1.RoundTripsRequest\x1a\x1f.starling.v1.RoundTripsResponse\x12A\n" +
-	"\x06Doctor\x12\x1a.starling.v1.DoctorRequest\x1a\x1b.starling.v1.DoctorResponse\x12A\n" +
+	"\x06Doctor\x12\x1a.starling.v1.DoctorRequest\x1a\x1b.starling.v1.DoctorResponse\x124\n" +
+	"\bTakeTurn\x12\x11.starling.v1.Turn\x1a\x11.starling.v1.Turn(\x010\x01\x12A\n" +
 	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12V\n" +
 	"\rAwaitRequests\x12!.starling.v1.AwaitRequestsRequest\x1a\".starling.v1.AwaitRequestsResponse\x12_\n" +
 	"\x10AwaitMaintenance\x12$.starling.v1.AwaitMaintenanceRequest\x1a%.starling.v1.AwaitMaintenanceResponse\x12D\n" +
@@ -12885,7 +12962,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 171)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 172)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -12909,175 +12986,176 @@ var file_starling_proto_goTypes = []any{
 	(*Loss)(nil),                     // 19: starling.v1.Loss
 	(*LossStatement)(nil),            // 20: starling.v1.LossStatement
 	(*RollbackRequest)(nil),          // 21: starling.v1.RollbackRequest
-	(*FailRevisionRequest)(nil),      // 22: starling.v1.FailRevisionRequest
-	(*FailRevisionResponse)(nil),     // 23: starling.v1.FailRevisionResponse
-	(*UpdateRequest)(nil),            // 24: starling.v1.UpdateRequest
-	(*RollbackWithDataRequest)(nil),  // 25: starling.v1.RollbackWithDataRequest
-	(*RollbackWithDataResponse)(nil), // 26: starling.v1.RollbackWithDataResponse
-	(*GetRequest)(nil),               // 27: starling.v1.GetRequest
-	(*Object)(nil),                   // 28: starling.v1.Object
-	(*Conflict)(nil),                 // 29: starling.v1.Conflict
-	(*GetResponse)(nil),              // 30: starling.v1.GetResponse
-	(*StepStatus)(nil),               // 31: starling.v1.StepStatus
-	(*ObjectState)(nil),              // 32: starling.v1.ObjectState
-	(*StatusRequest)(nil),            // 33: starling.v1.StatusRequest
-	(*StatusResponse)(nil),           // 34: starling.v1.StatusResponse
-	(*Traffic)(nil),                  // 35: starling.v1.Traffic
-	(*TrafficFigures)(nil),           // 36: starling.v1.TrafficFigures
-	(*WhyRequest)(nil),               // 37: starling.v1.WhyRequest
-	(*WhyLink)(nil),                  // 38: starling.v1.WhyLink
-	(*WhyResponse)(nil),              // 39: starling.v1.WhyResponse
-	(*Fault)(nil),                    // 40: starling.v1.Fault
-	(*TunnelsRequest)(nil),           // 41: starling.v1.TunnelsRequest
-	(*TunnelsResponse)(nil),          // 42: starling.v1.TunnelsResponse
-	(*Tunnel)(nil),                   // 43: starling.v1.Tunnel
-	(*RoundTripsRequest)(nil),        // 44: starling.v1.RoundTripsRequest
-	(*RoundTripsResponse)(nil),       // 45: starling.v1.RoundTripsResponse
-	(*RoundTrip)(nil),                // 46: starling.v1.RoundTrip
-	(*HistoryRequest)(nil),           // 47: starling.v1.HistoryRequest
-	(*HistoryEntry)(nil),             // 48: starling.v1.HistoryEntry
-	(*HistoryResponse)(nil),          // 49: starling.v1.HistoryResponse
-	(*Revision)(nil),                 // 50: starling.v1.Revision
-	(*EventsRequest)(nil),            // 51: starling.v1.EventsRequest
-	(*Event)(nil),                    // 52: starling.v1.Event
-	(*WatchRequest)(nil),             // 53: starling.v1.WatchRequest
-	(*OverviewRequest)(nil),          // 54: starling.v1.OverviewRequest
-	(*OverviewResponse)(nil),         // 55: starling.v1.OverviewResponse
-	(*Summary)(nil),                  // 56: starling.v1.Summary
-	(*ForkInfo)(nil),                 // 57: starling.v1.ForkInfo
-	(*PodGroup)(nil),                 // 58: starling.v1.PodGroup
-	(*GroupedPod)(nil),               // 59: starling.v1.GroupedPod
-	(*Problem)(nil),                  // 60: starling.v1.Problem
-	(*LogsRequest)(nil),              // 61: starling.v1.LogsRequest
-	(*LogLine)(nil),                  // 62: starling.v1.LogLine
-	(*ExecInput)(nil),                // 63: starling.v1.ExecInput
-	(*ExecStart)(nil),                // 64: starling.v1.ExecStart
-	(*CopyStart)(nil),                // 65: starling.v1.CopyStart
-	(*CopyData)(nil),                 // 66: starling.v1.CopyData
-	(*TerminalSize)(nil),             // 67: starling.v1.TerminalSize
-	(*ExecOutput)(nil),               // 68: starling.v1.ExecOutput
-	(*ForwardData)(nil),              // 69: starling.v1.ForwardData
-	(*MachinesRequest)(nil),          // 70: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),              // 71: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),         // 72: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),            // 73: starling.v1.InviteRequest
-	(*InviteResponse)(nil),           // 74: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),     // 75: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil),    // 76: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),     // 77: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil),    // 78: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),       // 79: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),      // 80: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                    // 81: starling.v1.Chunk
-	(*ExportImageRequest)(nil),       // 82: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),               // 83: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),      // 84: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),            // 85: starling.v1.ImagesRequest
-	(*Image)(nil),                    // 86: starling.v1.Image
-	(*ImagesResponse)(nil),           // 87: starling.v1.ImagesResponse
-	(*TopRequest)(nil),               // 88: starling.v1.TopRequest
-	(*ContainerUsage)(nil),           // 89: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),             // 90: starling.v1.MachineUsage
-	(*TopResponse)(nil),              // 91: starling.v1.TopResponse
-	(*SeriesRequest)(nil),            // 92: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),           // 93: starling.v1.SeriesResponse
-	(*Series)(nil),                   // 94: starling.v1.Series
-	(*HistoryQuery)(nil),             // 95: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),           // 96: starling.v1.MeasureRequest
-	(*Measurements)(nil),             // 97: starling.v1.Measurements
-	(*RequestCounts)(nil),            // 98: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),            // 99: starling.v1.DoctorRequest
-	(*Finding)(nil),                  // 100: starling.v1.Finding
-	(*ObserveRequest)(nil),           // 101: starling.v1.ObserveRequest
-	(*Observations)(nil),             // 102: starling.v1.Observations
-	(*DoctorResponse)(nil),           // 103: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),             // 104: starling.v1.DebugRequest
-	(*DebugResponse)(nil),            // 105: starling.v1.DebugResponse
-	(*AttachRequest)(nil),            // 106: starling.v1.AttachRequest
-	(*LoopStep)(nil),                 // 107: starling.v1.LoopStep
-	(*StepCall)(nil),                 // 108: starling.v1.StepCall
-	(*StepResult)(nil),               // 109: starling.v1.StepResult
-	(*ChildSpec)(nil),                // 110: starling.v1.ChildSpec
-	(*FinishResponse)(nil),           // 111: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),           // 112: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),          // 113: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),            // 114: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),           // 115: starling.v1.VerifyResponse
-	(*Release)(nil),                  // 116: starling.v1.Release
-	(*HealthRequest)(nil),            // 117: starling.v1.HealthRequest
-	(*HealthResponse)(nil),           // 118: starling.v1.HealthResponse
-	(*Check)(nil),                    // 119: starling.v1.Check
-	(*BackupRequest)(nil),            // 120: starling.v1.BackupRequest
-	(*RevealRequest)(nil),            // 121: starling.v1.RevealRequest
-	(*RevealResponse)(nil),           // 122: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),       // 123: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),      // 124: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),      // 125: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),     // 126: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),           // 127: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),          // 128: starling.v1.VolumesResponse
-	(*VolumeData)(nil),               // 129: starling.v1.VolumeData
-	(*TakeSnapshotRequest)(nil),      // 130: starling.v1.TakeSnapshotRequest
-	(*ForkRequest)(nil),              // 131: starling.v1.ForkRequest
-	(*ForkResponse)(nil),             // 132: starling.v1.ForkResponse
-	(*VolumeSnapshot)(nil),           // 133: starling.v1.VolumeSnapshot
-	(*DiscardDataRequest)(nil),       // 134: starling.v1.DiscardDataRequest
-	(*DiscardDataResponse)(nil),      // 135: starling.v1.DiscardDataResponse
-	(*DuplicateDataRequest)(nil),     // 136: starling.v1.DuplicateDataRequest
-	(*DuplicateDataResponse)(nil),    // 137: starling.v1.DuplicateDataResponse
-	(*BackupsRequest)(nil),           // 138: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 139: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 140: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 141: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 142: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 143: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 144: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 145: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 146: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 147: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 148: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 149: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 150: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 151: starling.v1.AwaitRequestsResponse
-	(*AwaitMaintenanceRequest)(nil),  // 152: starling.v1.AwaitMaintenanceRequest
-	(*AwaitMaintenanceResponse)(nil), // 153: starling.v1.AwaitMaintenanceResponse
-	(*WakePodRequest)(nil),           // 154: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 155: starling.v1.WakePodResponse
-	nil,                              // 156: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 157: starling.v1.Edit.FieldsEntry
-	nil,                              // 158: starling.v1.Object.FieldsEntry
-	nil,                              // 159: starling.v1.Object.StatusEntry
-	nil,                              // 160: starling.v1.Traffic.MissingEntry
-	nil,                              // 161: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 162: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 163: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 164: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 165: starling.v1.Finding.FiguresEntry
-	nil,                              // 166: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 167: starling.v1.StepCall.FieldsEntry
-	nil,                              // 168: starling.v1.StepCall.PreviousEntry
-	nil,                              // 169: starling.v1.StepResult.OutputsEntry
-	nil,                              // 170: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 171: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 172: starling.v1.ForkResponse.SettingsEntry
+	(*Turn)(nil),                     // 22: starling.v1.Turn
+	(*FailRevisionRequest)(nil),      // 23: starling.v1.FailRevisionRequest
+	(*FailRevisionResponse)(nil),     // 24: starling.v1.FailRevisionResponse
+	(*UpdateRequest)(nil),            // 25: starling.v1.UpdateRequest
+	(*RollbackWithDataRequest)(nil),  // 26: starling.v1.RollbackWithDataRequest
+	(*RollbackWithDataResponse)(nil), // 27: starling.v1.RollbackWithDataResponse
+	(*GetRequest)(nil),               // 28: starling.v1.GetRequest
+	(*Object)(nil),                   // 29: starling.v1.Object
+	(*Conflict)(nil),                 // 30: starling.v1.Conflict
+	(*GetResponse)(nil),              // 31: starling.v1.GetResponse
+	(*StepStatus)(nil),               // 32: starling.v1.StepStatus
+	(*ObjectState)(nil),              // 33: starling.v1.ObjectState
+	(*StatusRequest)(nil),            // 34: starling.v1.StatusRequest
+	(*StatusResponse)(nil),           // 35: starling.v1.StatusResponse
+	(*Traffic)(nil),                  // 36: starling.v1.Traffic
+	(*TrafficFigures)(nil),           // 37: starling.v1.TrafficFigures
+	(*WhyRequest)(nil),               // 38: starling.v1.WhyRequest
+	(*WhyLink)(nil),                  // 39: starling.v1.WhyLink
+	(*WhyResponse)(nil),              // 40: starling.v1.WhyResponse
+	(*Fault)(nil),                    // 41: starling.v1.Fault
+	(*TunnelsRequest)(nil),           // 42: starling.v1.TunnelsRequest
+	(*TunnelsResponse)(nil),          // 43: starling.v1.TunnelsResponse
+	(*Tunnel)(nil),                   // 44: starling.v1.Tunnel
+	(*RoundTripsRequest)(nil),        // 45: starling.v1.RoundTripsRequest
+	(*RoundTripsResponse)(nil),       // 46: starling.v1.RoundTripsResponse
+	(*RoundTrip)(nil),                // 47: starling.v1.RoundTrip
+	(*HistoryRequest)(nil),           // 48: starling.v1.HistoryRequest
+	(*HistoryEntry)(nil),             // 49: starling.v1.HistoryEntry
+	(*HistoryResponse)(nil),          // 50: starling.v1.HistoryResponse
+	(*Revision)(nil),                 // 51: starling.v1.Revision
+	(*EventsRequest)(nil),            // 52: starling.v1.EventsRequest
+	(*Event)(nil),                    // 53: starling.v1.Event
+	(*WatchRequest)(nil),             // 54: starling.v1.WatchRequest
+	(*OverviewRequest)(nil),          // 55: starling.v1.OverviewRequest
+	(*OverviewResponse)(nil),         // 56: starling.v1.OverviewResponse
+	(*Summary)(nil),                  // 57: starling.v1.Summary
+	(*ForkInfo)(nil),                 // 58: starling.v1.ForkInfo
+	(*PodGroup)(nil),                 // 59: starling.v1.PodGroup
+	(*GroupedPod)(nil),               // 60: starling.v1.GroupedPod
+	(*Problem)(nil),                  // 61: starling.v1.Problem
+	(*LogsRequest)(nil),              // 62: starling.v1.LogsRequest
+	(*LogLine)(nil),                  // 63: starling.v1.LogLine
+	(*ExecInput)(nil),                // 64: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 65: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 66: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 67: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 68: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 69: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 70: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 71: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 72: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 73: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 74: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 75: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 76: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 77: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 78: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 79: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 80: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 81: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 82: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 83: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 84: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 85: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 86: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 87: starling.v1.Image
+	(*ImagesResponse)(nil),           // 88: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 89: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 90: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 91: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 92: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 93: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 94: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 95: starling.v1.Series
+	(*HistoryQuery)(nil),             // 96: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 97: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 98: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 99: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 100: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 101: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 102: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 103: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 104: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 105: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 106: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 107: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 108: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 109: starling.v1.StepCall
+	(*StepResult)(nil),               // 110: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 111: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 112: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 113: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 114: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 115: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 116: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 117: starling.v1.Release
+	(*HealthRequest)(nil),            // 118: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 119: starling.v1.HealthResponse
+	(*Check)(nil),                    // 120: starling.v1.Check
+	(*BackupRequest)(nil),            // 121: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 122: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 123: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 124: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 125: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 126: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 127: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 128: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 129: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 130: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 131: starling.v1.TakeSnapshotRequest
+	(*ForkRequest)(nil),              // 132: starling.v1.ForkRequest
+	(*ForkResponse)(nil),             // 133: starling.v1.ForkResponse
+	(*VolumeSnapshot)(nil),           // 134: starling.v1.VolumeSnapshot
+	(*DiscardDataRequest)(nil),       // 135: starling.v1.DiscardDataRequest
+	(*DiscardDataResponse)(nil),      // 136: starling.v1.DiscardDataResponse
+	(*DuplicateDataRequest)(nil),     // 137: starling.v1.DuplicateDataRequest
+	(*DuplicateDataResponse)(nil),    // 138: starling.v1.DuplicateDataResponse
+	(*BackupsRequest)(nil),           // 139: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 140: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 141: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 142: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 143: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 144: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 145: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 146: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 147: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 148: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 149: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 150: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 151: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 152: starling.v1.AwaitRequestsResponse
+	(*AwaitMaintenanceRequest)(nil),  // 153: starling.v1.AwaitMaintenanceRequest
+	(*AwaitMaintenanceResponse)(nil), // 154: starling.v1.AwaitMaintenanceResponse
+	(*WakePodRequest)(nil),           // 155: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 156: starling.v1.WakePodResponse
+	nil,                              // 157: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 158: starling.v1.Edit.FieldsEntry
+	nil,                              // 159: starling.v1.Object.FieldsEntry
+	nil,                              // 160: starling.v1.Object.StatusEntry
+	nil,                              // 161: starling.v1.Traffic.MissingEntry
+	nil,                              // 162: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 163: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 164: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 165: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 166: starling.v1.Finding.FiguresEntry
+	nil,                              // 167: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 168: starling.v1.StepCall.FieldsEntry
+	nil,                              // 169: starling.v1.StepCall.PreviousEntry
+	nil,                              // 170: starling.v1.StepResult.OutputsEntry
+	nil,                              // 171: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 172: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 173: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	156, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	157, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	157, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	158, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
 	7,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
 	3,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	133, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	134, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
 	10,  // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
 	9,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
 	11,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
 	3,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	133, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	134, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
 	14,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
 	15,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
@@ -13091,270 +13169,272 @@ var file_starling_proto_depIdxs = []int32{
 	8,   // 26: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 27: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
 	21,  // 28: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	133, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	134, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	7,   // 30: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
 	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	158, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	159, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	29,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	28,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	159, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	160, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	30,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	29,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	28,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	31,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	100, // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	29,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	32,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	101, // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
 	2,   // 42: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	32,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	33,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	3,   // 44: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	35,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	60,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
-	56,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
-	36,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	160, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	36,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
+	61,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	57,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
+	37,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	161, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	31,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	38,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	32,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	39,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
 	3,   // 53: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	40,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	100, // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	100, // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	43,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	46,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	41,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	101, // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	101, // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	44,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	47,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
 	3,   // 59: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
 	2,   // 60: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
 	2,   // 61: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
 	10,  // 62: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
 	2,   // 63: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
-	48,  // 64: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	49,  // 64: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
 	3,   // 65: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	50,  // 66: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
-	48,  // 67: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
+	51,  // 66: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
+	49,  // 67: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
 	2,   // 68: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
 	2,   // 69: starling.v1.Event.key:type_name -> starling.v1.Key
-	56,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	60,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	71,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	57,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	61,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	72,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 73: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	28,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
-	58,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	57,  // 76: starling.v1.Summary.fork:type_name -> starling.v1.ForkInfo
-	59,  // 77: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	100, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	60,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	29,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
+	59,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	58,  // 76: starling.v1.Summary.fork:type_name -> starling.v1.ForkInfo
+	60,  // 77: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	101, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	61,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 80: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	161, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	64,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	67,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	162, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	65,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	68,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 84: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	67,  // 85: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	68,  // 85: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
 	2,   // 86: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	65,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	66,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	2,   // 88: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
 	2,   // 89: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	162, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	71,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	163, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	72,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 92: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	3,   // 93: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
 	3,   // 94: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
 	3,   // 95: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	86,  // 96: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	87,  // 96: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
 	3,   // 97: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
 	2,   // 98: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	89,  // 99: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	90,  // 99: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
 	3,   // 100: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	129, // 101: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	90,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	130, // 101: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	91,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	2,   // 103: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	94,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	163, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	95,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	164, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	3,   // 106: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	2,   // 107: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	2,   // 108: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	2,   // 109: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	164, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	95,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	98,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	89,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	62,  // 114: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	94,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	165, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	96,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	99,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	90,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	63,  // 114: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	95,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	2,   // 116: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	2,   // 117: starling.v1.Finding.object:type_name -> starling.v1.Key
-	165, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	102, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	166, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	103, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	2,   // 120: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	100, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	100, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	101, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	101, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	3,   // 123: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	166, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	167, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	3,   // 125: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	107, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	108, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	2,   // 127: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	167, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	168, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	169, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	110, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	170, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	168, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	169, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	170, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	111, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	171, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	3,   // 133: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	3,   // 134: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	171, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	172, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	2,   // 136: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	2,   // 137: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	3,   // 138: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
 	2,   // 139: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	129, // 140: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	130, // 140: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
 	3,   // 141: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
 	2,   // 142: starling.v1.VolumeData.key:type_name -> starling.v1.Key
 	2,   // 143: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
 	1,   // 144: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
 	2,   // 145: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
-	133, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	172, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	134, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	173, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
 	8,   // 148: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 149: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
 	2,   // 150: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
 	2,   // 151: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
 	2,   // 152: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
 	2,   // 153: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	140, // 154: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	141, // 155: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	141, // 156: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	145, // 157: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	141, // 154: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	142, // 155: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	142, // 156: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	146, // 157: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
 	3,   // 158: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	141, // 159: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	145, // 160: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	142, // 159: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	146, // 160: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
 	3,   // 161: starling.v1.UsersResponse.view:type_name -> starling.v1.View
 	3,   // 162: starling.v1.CanResponse.view:type_name -> starling.v1.View
 	2,   // 163: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
-	119, // 164: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	120, // 164: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
 	6,   // 165: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
 	6,   // 166: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
 	17,  // 167: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
 	21,  // 168: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	25,  // 169: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	22,  // 170: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	24,  // 171: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	27,  // 172: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	33,  // 173: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	37,  // 174: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	47,  // 175: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	51,  // 176: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	53,  // 177: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	54,  // 178: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	61,  // 179: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	63,  // 180: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	63,  // 181: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	66,  // 182: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	69,  // 183: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	70,  // 184: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	73,  // 185: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	75,  // 186: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	77,  // 187: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	79,  // 188: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	142, // 189: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	143, // 190: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	146, // 191: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	148, // 192: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	81,  // 193: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	85,  // 194: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	82,  // 195: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	84,  // 196: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	88,  // 197: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	92,  // 198: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	96,  // 199: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	41,  // 200: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	44,  // 201: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	99,  // 202: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	101, // 203: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	150, // 204: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	152, // 205: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
-	154, // 206: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 207: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	114, // 208: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	112, // 209: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	106, // 210: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	109, // 211: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	81,  // 212: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	116, // 213: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	117, // 214: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	120, // 215: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	121, // 216: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	123, // 217: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	125, // 218: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	127, // 219: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	81,  // 220: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	81,  // 221: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	138, // 222: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	134, // 223: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	136, // 224: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	130, // 225: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	131, // 226: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	104, // 227: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 228: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 229: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 230: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 231: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	26,  // 232: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	23,  // 233: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 234: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	30,  // 235: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	34,  // 236: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	39,  // 237: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	49,  // 238: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	52,  // 239: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	32,  // 240: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	55,  // 241: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	62,  // 242: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	68,  // 243: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	68,  // 244: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	66,  // 245: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	69,  // 246: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	72,  // 247: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	74,  // 248: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	76,  // 249: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	78,  // 250: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	80,  // 251: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	144, // 252: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	144, // 253: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	147, // 254: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	149, // 255: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	87,  // 256: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	87,  // 257: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	83,  // 258: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	87,  // 259: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	91,  // 260: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	93,  // 261: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	97,  // 262: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	42,  // 263: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	45,  // 264: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	103, // 265: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	102, // 266: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	151, // 267: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	153, // 268: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
-	155, // 269: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 270: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	115, // 271: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	113, // 272: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	108, // 273: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	111, // 274: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	116, // 275: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	81,  // 276: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	118, // 277: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	81,  // 278: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	122, // 279: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	124, // 280: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	126, // 281: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	128, // 282: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	81,  // 283: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	81,  // 284: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	139, // 285: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	135, // 286: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	137, // 287: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	133, // 288: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	132, // 289: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	105, // 290: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	228, // [228:291] is the sub-list for method output_type
-	165, // [165:228] is the sub-list for method input_type
+	26,  // 169: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 170: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	25,  // 171: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	28,  // 172: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	34,  // 173: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	38,  // 174: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	48,  // 175: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	52,  // 176: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	54,  // 177: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	55,  // 178: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	62,  // 179: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	64,  // 180: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	64,  // 181: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	67,  // 182: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	70,  // 183: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	71,  // 184: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	74,  // 185: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	76,  // 186: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	78,  // 187: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	80,  // 188: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	143, // 189: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	144, // 190: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	147, // 191: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	149, // 192: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	82,  // 193: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	86,  // 194: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	83,  // 195: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	85,  // 196: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	89,  // 197: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	93,  // 198: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	97,  // 199: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	42,  // 200: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	45,  // 201: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	100, // 202: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	22,  // 203: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
+	102, // 204: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	151, // 205: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	153, // 206: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	155, // 207: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 208: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	115, // 209: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	113, // 210: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	107, // 211: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	110, // 212: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	82,  // 213: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	117, // 214: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	118, // 215: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	121, // 216: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	122, // 217: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	124, // 218: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	126, // 219: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	128, // 220: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	82,  // 221: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	82,  // 222: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	139, // 223: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	135, // 224: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	137, // 225: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	131, // 226: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	132, // 227: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	105, // 228: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 229: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 230: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 231: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 232: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	27,  // 233: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	24,  // 234: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 235: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	31,  // 236: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	35,  // 237: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	40,  // 238: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	50,  // 239: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	53,  // 240: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	33,  // 241: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	56,  // 242: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	63,  // 243: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	69,  // 244: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	69,  // 245: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	67,  // 246: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	70,  // 247: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	73,  // 248: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	75,  // 249: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	77,  // 250: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	79,  // 251: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	81,  // 252: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	145, // 253: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	145, // 254: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	148, // 255: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	150, // 256: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	88,  // 257: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	88,  // 258: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	84,  // 259: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	88,  // 260: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	92,  // 261: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	94,  // 262: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	98,  // 263: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	43,  // 264: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	46,  // 265: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	104, // 266: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	22,  // 267: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
+	103, // 268: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	152, // 269: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	154, // 270: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	156, // 271: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 272: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	116, // 273: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	114, // 274: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	109, // 275: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	112, // 276: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	117, // 277: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	82,  // 278: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	119, // 279: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	82,  // 280: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	123, // 281: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	125, // 282: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	127, // 283: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	129, // 284: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	82,  // 285: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	82,  // 286: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	140, // 287: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	136, // 288: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	138, // 289: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	134, // 290: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	133, // 291: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	106, // 292: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	229, // [229:293] is the sub-list for method output_type
+	165, // [165:229] is the sub-list for method input_type
 	165, // [165:165] is the sub-list for extension type_name
 	165, // [165:165] is the sub-list for extension extendee
 	0,   // [0:165] is the sub-list for field type_name
@@ -13365,14 +13445,14 @@ func file_starling_proto_init() {
 	if File_starling_proto != nil {
 		return
 	}
-	file_starling_proto_msgTypes[129].OneofWrappers = []any{}
+	file_starling_proto_msgTypes[130].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   171,
+			NumMessages:   172,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

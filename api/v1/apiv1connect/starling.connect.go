@@ -114,6 +114,8 @@ const (
 	StarlingRoundTripsProcedure = "/starling.v1.Starling/RoundTrips"
 	// StarlingDoctorProcedure is the fully-qualified name of the Starling's Doctor RPC.
 	StarlingDoctorProcedure = "/starling.v1.Starling/Doctor"
+	// StarlingTakeTurnProcedure is the fully-qualified name of the Starling's TakeTurn RPC.
+	StarlingTakeTurnProcedure = "/starling.v1.Starling/TakeTurn"
 	// StarlingObserveProcedure is the fully-qualified name of the Starling's Observe RPC.
 	StarlingObserveProcedure = "/starling.v1.Starling/Observe"
 	// StarlingAwaitRequestsProcedure is the fully-qualified name of the Starling's AwaitRequests RPC.
@@ -236,6 +238,8 @@ type StarlingClient interface {
 	// RoundTrips tells how long packets take between the machines, and back.
 	RoundTrips(context.Context, *v1.RoundTripsRequest) (*v1.RoundTripsResponse, error)
 	Doctor(context.Context, *v1.DoctorRequest) (*v1.DoctorResponse, error)
+	// TakeTurn lets a manager write a whole change set of a project, and no other until the call ends.
+	TakeTurn(context.Context) (*connect.BidiStreamForClientSimple[v1.Turn, v1.Turn], error)
 	// Observe exchanges what two members have observed on their machines.
 	Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error)
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
@@ -534,6 +538,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Doctor")),
 			connect.WithClientOptions(opts...),
 		),
+		takeTurn: connect.NewClient[v1.Turn, v1.Turn](
+			httpClient,
+			baseURL+StarlingTakeTurnProcedure,
+			connect.WithSchema(starlingMethods.ByName("TakeTurn")),
+			connect.WithClientOptions(opts...),
+		),
 		observe: connect.NewClient[v1.ObserveRequest, v1.Observations](
 			httpClient,
 			baseURL+StarlingObserveProcedure,
@@ -727,6 +737,7 @@ type starlingClient struct {
 	tunnels          *connect.Client[v1.TunnelsRequest, v1.TunnelsResponse]
 	roundTrips       *connect.Client[v1.RoundTripsRequest, v1.RoundTripsResponse]
 	doctor           *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
+	takeTurn         *connect.Client[v1.Turn, v1.Turn]
 	observe          *connect.Client[v1.ObserveRequest, v1.Observations]
 	awaitRequests    *connect.Client[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse]
 	awaitMaintenance *connect.Client[v1.AwaitMaintenanceRequest, v1.AwaitMaintenanceResponse]
@@ -1056,6 +1067,11 @@ func (c *starlingClient) Doctor(ctx context.Context, req *v1.DoctorRequest) (*v1
 	return nil, err
 }
 
+// TakeTurn calls starling.v1.Starling.TakeTurn.
+func (c *starlingClient) TakeTurn(ctx context.Context) (*connect.BidiStreamForClientSimple[v1.Turn, v1.Turn], error) {
+	return c.takeTurn.CallBidiStreamSimple(ctx)
+}
+
 // Observe calls starling.v1.Starling.Observe.
 func (c *starlingClient) Observe(ctx context.Context, req *v1.ObserveRequest) (*v1.Observations, error) {
 	response, err := c.observe.CallUnary(ctx, connect.NewRequest(req))
@@ -1326,6 +1342,8 @@ type StarlingHandler interface {
 	// RoundTrips tells how long packets take between the machines, and back.
 	RoundTrips(context.Context, *v1.RoundTripsRequest) (*v1.RoundTripsResponse, error)
 	Doctor(context.Context, *v1.DoctorRequest) (*v1.DoctorResponse, error)
+	// TakeTurn lets a manager write a whole change set of a project, and no other until the call ends.
+	TakeTurn(context.Context, *connect.BidiStream[v1.Turn, v1.Turn]) error
 	// Observe exchanges what two members have observed on their machines.
 	Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error)
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
@@ -1620,6 +1638,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Doctor")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingTakeTurnHandler := connect.NewBidiStreamHandler(
+		StarlingTakeTurnProcedure,
+		svc.TakeTurn,
+		connect.WithSchema(starlingMethods.ByName("TakeTurn")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingObserveHandler := connect.NewUnaryHandlerSimple(
 		StarlingObserveProcedure,
 		svc.Observe,
@@ -1848,6 +1872,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingRoundTripsHandler.ServeHTTP(w, r)
 		case StarlingDoctorProcedure:
 			starlingDoctorHandler.ServeHTTP(w, r)
+		case StarlingTakeTurnProcedure:
+			starlingTakeTurnHandler.ServeHTTP(w, r)
 		case StarlingObserveProcedure:
 			starlingObserveHandler.ServeHTTP(w, r)
 		case StarlingAwaitRequestsProcedure:
@@ -2057,6 +2083,10 @@ func (UnimplementedStarlingHandler) RoundTrips(context.Context, *v1.RoundTripsRe
 
 func (UnimplementedStarlingHandler) Doctor(context.Context, *v1.DoctorRequest) (*v1.DoctorResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Doctor is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) TakeTurn(context.Context, *connect.BidiStream[v1.Turn, v1.Turn]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.TakeTurn is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error) {

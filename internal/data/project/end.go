@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/config"
@@ -24,6 +25,8 @@ type Change struct {
 	Record  audit.Record
 	// Snapshot says that the volumes concerned need snapshots first.
 	Snapshot bool
+	// Whole is set for a settlement.
+	Whole *order.Draft
 }
 
 func (r Revision) ending(outcome, reason string) audit.Record {

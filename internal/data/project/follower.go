@@ -81,6 +81,7 @@ func (f *Follower) Round(ctx context.Context) (busy bool) {
 		return false
 	}
 
+	busy = f.settle(ctx)
 	for _, set := range slices.Sorted(maps.Keys(f.trials)) {
 		t := f.trials[set]
 		if t.closed {
@@ -96,6 +97,25 @@ func (f *Follower) Round(ctx context.Context) (busy bool) {
 		busy = true
 	}
 	return busy
+}
+
+// settle settles the projects with concurrent change sets, and reports whether there were any.
+func (f *Follower) settle(ctx context.Context) bool {
+	var changes []Change
+	_ = f.Query(ctx, func(c *peer.Core) { // the next round tries again
+		if !Leads(c) {
+			return
+		}
+		for _, name := range Unsettled(c) {
+			change, _ := Settle(c, name)
+			changes = append(changes, change)
+		}
+	})
+
+	for _, change := range changes {
+		_ = f.Commit(ctx, change, nil) // likewise
+	}
+	return len(changes) > 0
 }
 
 // discover adds the trials that have begun, and learns of the outcomes that commands have recorded.

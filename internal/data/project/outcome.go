@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/job"
@@ -27,6 +28,9 @@ const (
 	Works      = "works"   // it is the newest, and all its workloads run it
 	Applied    = "applied" // a later one has followed, and it has no recorded outcome
 	Deleted    = "deleted" // it has deleted the project, apart from its data
+
+	Superseded = "superseded" // a concurrent one has won
+	Mixed      = "mixed"      // it is the newest, and some effects of a superseded one stay
 )
 
 // Outcome is the state of a revision.
@@ -40,12 +44,16 @@ type Outcome struct {
 	isEmpty bool
 	// isRollback means that a person or the cluster has gone back with it.
 	isRollback bool
+	// isSettlement means that it has undone the revisions that were concurrent with its origin.
+	isSettlement bool
 	// origin is the index of the revision that has brought its specs. That is its own, unless it restores a whole earlier revision.
 	origin int
 }
 
 // HasFailed reports whether the revision is unfit to go back to.
-func (o Outcome) HasFailed() bool { return o.State == Failed || o.State == Undone }
+func (o Outcome) HasFailed() bool {
+	return o.State == Failed || o.State == Undone || o.State == Superseded
+}
 
 // Notes holds the notes of change sets.
 type Notes struct {
@@ -93,6 +101,12 @@ func notesSince(c *peer.Core, from time.Time) Notes {
 // Outcomes returns the outcome of each revision of a project.
 func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 	notes, failures := ReadNotes(peer.AuditTrail(c)), knownFailures{core: c, byKey: map[api.Key]Failures{}}
+	log, winners := orderOf(c, revisions)
+	newest := len(revisions) - 1
+	for newest > 0 && winners[revisions[newest].Set] != "" {
+		newest--
+	}
+
 	list, objects := make([]Outcome, len(revisions)), liveObjects{}
 	for i, r := range revisions {
 		end := notes.End(r.Set)
@@ -103,12 +117,17 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 		o.isRollback = notes.begun[r.Set].Rollback || notes.undoes[r.Set] != ""
 		if restored := notes.restored(revisions[:i], r.Set); restored >= 0 {
 			o.origin, o.Commit = list[restored].origin, list[restored].Commit
+			o.isSettlement = !o.isRollback
 		}
 
 		switch {
+		case winners[r.Set] != "":
+			o.State, o.Failure = Superseded, ""
 		case o.isEmpty && slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Deletes }):
 			o.State, o.Failure = Deleted, ""
-		case i == len(revisions)-1 && o.State != Undone:
+		case i == newest && log.Mixed() != "":
+			o.State, o.Failure, o.Namespace = Mixed, log.Mixed(), r.namespace()
+		case i == newest && o.State != Undone:
 			o = r.current(c, o)
 		case o.State == "":
 			o.State, o.Failure, o.Namespace = Applied, failures.of(r), r.namespace()
@@ -119,6 +138,15 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 		list[i] = o
 	}
 	return list
+}
+
+// orderOf returns the order of the project that has some revisions, and its [Winners].
+func orderOf(c *peer.Core, revisions []Revision) (order.Log, map[string]string) {
+	if len(revisions) == 0 {
+		return order.Log{}, nil
+	}
+	namespace := revisions[0].namespace()
+	return peer.OrderOf(c, namespace), Winners(c, namespace)
 }
 
 // restored returns the index of the earlier revision that a change set has brought back as a whole, or -1.

@@ -29,7 +29,7 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 		return rollback.Change{}, fault
 	}
 
-	r := restore{core: c, stamp: revisions[target].stamp()}
+	r := restore{core: c, stamp: revisions[target].stamp(), unknown: peer.OrderOf(c, namespace).Unknown(revisions[target].Set)}
 	if newest := len(revisions) - 1; outcomes[newest].isEmpty {
 		r.deletion = revisions[newest].Set
 	}
@@ -43,7 +43,7 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	if len(r.Edits) == 0 {
 		return rollback.Change{}, r.nothingToDo(namespace, outcomes, target)
 	}
-	if outcomes[target].HasFailed() {
+	if outcomes[target].HasFailed() && outcomes[target].State != Superseded {
 		r.warn("revision %d has failed before", target+1)
 	}
 
@@ -80,6 +80,9 @@ func choose(namespace string, revisions []Revision, outcomes []Outcome, to strin
 		return 0, wentBackAlready(namespace, outcomes)
 	}
 
+	if outcomes[newest].isSettlement {
+		newest = outcomes[newest].origin
+	}
 	target := previous(outcomes, newest)
 	for i := target + 1; i < newest; i++ {
 		if outcomes[i].State == Failed && revisions[i+1].Time().Sub(revisions[i].Time()) > longestTrial {
@@ -157,6 +160,8 @@ type restore struct {
 	rollback.Change
 	core  *peer.Core
 	stamp uint64
+	// unknown holds the whole change sets that the author of the revision did not have. Those with an earlier clock were concurrent.
+	unknown map[string]bool
 	// deletion names the change set that has deleted the project, or is empty. All its data comes back, also that of a failed revision.
 	deletion string
 	// keptJobs has the specs of the jobs that stay.
@@ -167,9 +172,18 @@ func (r *restore) warn(format string, args ...any) {
 	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
 }
 
+// editOf returns the edit that gives an object its spec of the revision.
+func (r *restore) editOf(key api.Key) (peer.Edit, *api.Error) {
+	isConcurrent := func(p Part) bool { return p.Stamp <= r.stamp && r.unknown[rollback.SetOf(p.Rev)] }
+	if !slices.ContainsFunc(partsOf(r.core, key), isConcurrent) {
+		return rollback.At(r.core, key, r.stamp)
+	}
+	return replay(r.core, key, func(rev crdt.Rev) bool { return rev.Stamp > r.stamp || r.unknown[rollback.SetOf(rev)] }), nil
+}
+
 // add adds the edit of one object, if it needs one.
 func (r *restore) add(key api.Key) *api.Error {
-	edit, fault := rollback.At(r.core, key, r.stamp)
+	edit, fault := r.editOf(key)
 	if d, isKept := peer.KeptDeletion(r.core, key); isKept && (edit.Kind != peer.EditDelete || rollback.SetOf(d.Rev) == r.deletion) {
 		edit, fault = rollback.To(key, d.Object, d.Object.Heads())
 		edit.Undo = true

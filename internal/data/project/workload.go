@@ -143,10 +143,12 @@ func latest(a, b time.Time) time.Time {
 
 // hasNewImage reports whether the revision gives a workload that existed another program.
 func (w workload) hasNewImage() bool {
-	return !w.part.creates() && slices.ContainsFunc(w.part.Ops, func(op crdt.Op) bool {
-		return api.Below(op.Path, update.Images) || api.Match("spec.containers.*.image", op.Path) ||
-			api.Match("spec.containers.*.refresh", op.Path)
-	})
+	return !w.part.creates() && slices.ContainsFunc(w.part.Ops, func(op crdt.Op) bool { return isProgram(op.Path) })
+}
+
+// isProgram reports whether a field decides which image a container runs.
+func isProgram(path string) bool {
+	return api.Below(path, update.Images) || api.Match("spec.containers.*.image", path) || api.Match("spec.containers.*.refresh", path)
 }
 
 // revisionOf returns the workload's revision that a pod's spec comes from.

@@ -80,7 +80,7 @@ func coreRules() []Rule {
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "internal/auth/audit", "kinds", "kinds/custom", "kinds/features", "kinds/namespace",
 			"kinds/deployment", "kinds/exemption", "kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
-			"internal/spec/lookup", "internal/spec/update", "internal/machine/stephost",
+			"internal/spec/lookup", "internal/spec/update", "internal/machine/stephost", "internal/data/order", "kinds/config",
 		}},
 		{Of: "peer/engine", Own: []string{
 			"api", "crdt", "host", "internal/base/queue", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica",

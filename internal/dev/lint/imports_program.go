@@ -104,6 +104,7 @@ func serverRules() []Rule {
 			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
 			"internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding",
 			"internal/auth/audit", "internal/spec/confine", "internal/base/wake", "internal/data/destruction",
+			"internal/data/order", "internal/data/project", "internal/spec/update", "kinds/config",
 		}},
 		{Of: "server/internal/machines", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
@@ -116,6 +117,9 @@ func serverRules() []Rule {
 		{Of: "server/internal/oneoff", Own: []string{
 			"api", "internal/auth/access", "internal/diagnose/inspect", "internal/logs", "internal/machine/sources", "internal/spec/wire",
 			"kinds/job", "kinds/pod", "kinds/podset", "kinds/volume", "lifecycle", "peer",
+		}},
+		{Of: "server/internal/turns", Own: []string{
+			"api", "api/v1", "crdt", "internal/base/wake", "internal/data/project", "internal/machine/sources", "peer",
 		}},
 		{Of: "server/internal/untrusted", Libraries: wire, Own: []string{"api/v1", "internal/spec/wire", "internal/telemetry/gather"}},
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},

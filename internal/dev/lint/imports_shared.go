@@ -19,7 +19,7 @@ func diagnoseRules() []Rule {
 			"internal/diagnose/facts/files", "internal/diagnose/facts/quote", "internal/diagnose/rules/...",
 			"internal/diagnose/finding", "internal/logs/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/stall", "internal/machine/standby", "internal/telemetry/usage",
-			"kinds/machine", "kinds/pod", "kinds/exemption",
+			"kinds/machine", "kinds/pod", "kinds/exemption", "internal/data/project",
 			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",
 			"netstack/site", "netstack/wireguard", "oci", "oci/datadir", "oci/imagestore", "peer", "volumes", "kinds", "kinds/job",
 		}},
@@ -148,7 +148,9 @@ func dataRules() []Rule {
 			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
 			"peer/engine", "peer/registry", "internal/spec/update",
 		}},
+		{Of: "internal/data/order", Own: []string{"api", "crdt"}},
 		{Of: "internal/data/project", Own: []string{
+			"internal/data/order",
 			"api", "crdt", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
 			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},

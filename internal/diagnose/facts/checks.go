@@ -49,6 +49,7 @@ func (c Collectors) Checks() []observe.Check {
 		c.Ports,
 		c.Firewall.check(),
 		c.Deadlines.check(),
+		mixedCheck(c.Deadlines.Core),
 		observe.NewCheck("the shipping of logs", 10*time.Second, c.Shipping),
 		c.Usage.historyCheck(),
 		observe.NewCheck("the port for metrics", 10*time.Second, c.Metrics),

@@ -51,7 +51,7 @@ func status(code string) connect.Code {
 		return connect.CodeAlreadyExists
 	case api.Invalid, api.SpecInvalid, api.TooLarge, api.AmbiguousRev, api.WrongOwner:
 		return connect.CodeInvalidArgument
-	case api.Conflict, api.NotInForce, api.SwitchRefused:
+	case api.Conflict, api.NotInForce, api.Overtaken, api.SwitchRefused:
 		return connect.CodeAborted
 	case api.Unauthorized, api.Forbidden, api.LoginRefused, api.TokenInvalid, api.TokenUsed, api.TokenExpired:
 		return connect.CodePermissionDenied

@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/destruction"
+	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/peer"
@@ -24,6 +25,9 @@ type Set struct {
 	OnTerminal bool
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
+
+	// Whole is set for a settlement. The entry of another whole change set follows from its edits.
+	Whole *order.Draft
 
 	// Consent, Implied and Sources are those of [destruction.Request].
 	Consent destruction.Consent

@@ -37,6 +37,8 @@ type Writer struct {
 	Trail      *trail.Trail
 	Secrets    secrets.Checker
 	Snapshots  snapshots.Taker
+	// TakeTurn waits for the turn to write a whole change set of a project. end may be called twice.
+	TakeTurn func(ctx context.Context, project string) (end func())
 	// Volumes lists the data of all reachable machines.
 	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
 	// Warn returns the surprises in an edit that only the parts of a machine can tell. It may be nil.
@@ -102,15 +104,18 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 	}()
 	edits := wanted.Edits(marks, set.Edits)
 
-	// 2. Check the precondition, and the caller's rights.
+	// 2. Check the caller's rights, wait for the project's turn, and check the precondition.
+	author, err := w.authorize(ctx, set, edits)
+	if err != nil {
+		return nil, err
+	}
+	var endTurn func()
+	set.Whole, endTurn = w.takeTurn(ctx, set)
+	defer endTurn()
 	if set.Precondition != nil {
 		if err := set.Precondition(ctx); err != nil {
 			return nil, err
 		}
-	}
-	author, err := w.authorize(ctx, set, edits)
-	if err != nil {
-		return nil, err
 	}
 
 	// 3. Complete the edits, and seal their secrets.
@@ -130,6 +135,7 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 
 	// 4. Have the core check the edits, and write them to the log.
 	out, err = w.commit(writing, author, set, prepared)
+	endTurn()
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +180,8 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 			}
 			return refusal == nil && look(c)
 		}
-		a, err = w.Core.Write(ctx, peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Look: permitted})
+		write := peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Whole: set.Whole, Look: permitted}
+		a, err = w.Core.Write(ctx, write)
 		if err == nil && refusal != nil {
 			a.Err = refusal
 		}

@@ -34,7 +34,7 @@ const exitCodesHelp = `The exit codes of all commands:
     5   status, why: failed; it is being retried
     6   up, join: restarting the peer does not help, because this machine was removed from its cluster or has no IPv6
     7   status, why with --strict: converged, but with a finding that is a warning or critical
-    8   maintenance: the change was written, but another has replaced it, or it is not confirmed to be in force
+    8   another change came first or has replaced this one, or it is not confirmed to be in force
   124   wait, apply --wait: timed out
   126   exec: the command can't be executed
   127   exec: the command was not found

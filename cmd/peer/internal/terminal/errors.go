@@ -26,6 +26,9 @@ func (t *Terminal) Exit(ctx context.Context, err error) int {
 		code, err = status.Code, status.Err
 	}
 	err = client.AsError(err)
+	if code == exit.Error && (client.Is(err, api.Overtaken) || client.Is(err, api.NotInForce)) {
+		code = exit.NotInForce
+	}
 	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || isCanceled(err)) {
 		return exit.Interrupted
 	}
@@ -39,7 +42,7 @@ func (t *Terminal) Exit(ctx context.Context, err error) int {
 // completeCodes lists the codes whose errors say in their own messages what to do, or whose remedy is meant for a step.
 var completeCodes = []string{
 	api.AlreadyExists, api.Conflict, api.DataDirCopied, api.DataDirOlder, api.Forbidden, api.Internal, api.Invalid, api.LoginRefused,
-	api.MachineRemoved, api.NotInForce,
+	api.MachineRemoved, api.NotInForce, api.Overtaken,
 	api.NameTaken, api.NoRoot, api.NotFound, api.SpecInvalid, api.TimedOut, api.TokenExpired, api.TokenInvalid, api.TokenUsed,
 	api.Unauthorized, api.VolumeUnplaced, api.WrongOwner,
 }

@@ -21,6 +21,7 @@ project/NAME lists the revisions of a project: the change sets that have changed
 outcome. A deploy or an update has "worked" after a minute of running; one that has failed is "undone", or else "failed".
 The newest revision is "rolling out" or "works". An earlier apply is "applied", unless it is known to have failed.
 One that has removed all but the project's data is "deleted". A rollback has the commit of the revision that it restores.
+One that has lost against a concurrent one is "superseded". The newest is then "mixed" if effects of the loser stay.
 
 Concurrent revisions get a suffix, as in 5.1717, and their merge is called 5.1717+5.4993. People's changes are kept
 forever; an object that a loop created is forgotten a day after its deletion.

@@ -21,9 +21,7 @@ const applyHelp = "Create or update the objects that the files describe: all of 
 	"The URLs of the apps go to standard error. When the command returns, the change is on the disks of two machines, or it\n" +
 	"says that it isn't. If both sides of a partition have created the same name, the next apply, edit or rollback keeps\n" +
 	"the object that has the name, and deletes the other.\n\n" +
-	"A spec takes precedence over a Compose file's object of the same name. Compose variables whose names end in TOKEN,\n" +
-	"PASSPHRASE, PWD, _PW or APIKEY go into the project's secret, but are not generated. A value of fewer than 12\n" +
-	"characters goes there only if its name clearly marks a secret, such as PASSWORD or API_KEY."
+	"A spec takes precedence over a Compose file's object of the same name."
 
 // ApplyCommand returns `peer apply`.
 func ApplyCommand(c *command.Parts) *cobra.Command {
@@ -45,36 +43,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 
-			specs, edits, err := readEdits(cmd.Context(), c, from)
-			if err != nil {
-				return err
-			}
-			await, err := wait.begin(cmd.Context(), c, edits)
-			if err != nil {
-				return err
-			}
-			req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.Conn.Author()}
-			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
-			req.Commit = gitCommit(cmd.Context(), from.files[0])
-			if err := preflight.Snapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
-				return located(err, specs)
-			}
-			done, err := c.AskingPeer().Apply(cmd.Context(), req)
-			switch {
-			case err != nil:
-				return located(err, specs)
-			case output != "":
-				if err := c.Term.PrintMessage(done, output); err != nil {
-					return err
-				}
-				return await(done)
-			}
-			c.Term.Applied(done)
-			if err := await(done); err != nil {
-				return err
-			}
-			printURLs(cmd.Context(), c, edits)
-			return nil
+			return from.inTurn(c, func() (bool, error) { return applyFiles(cmd, c, from, wait, note, output) })
 		},
 	}
 	from.flags(cmd)
@@ -86,6 +55,40 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	terminal.OutputFlag(cmd, &output)
 	return cmd
+}
+
+// applyFiles reads files, applies them, and prints the result.
+func applyFiles(cmd *cobra.Command, c *command.Parts, from sources, wait waiting, note, output string) (isWritten bool, err error) {
+	specs, edits, err := readEdits(cmd.Context(), c, from)
+	if err != nil {
+		return false, err
+	}
+	await, err := wait.begin(cmd.Context(), c, edits)
+	if err != nil {
+		return false, err
+	}
+	req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.Conn.Author()}
+	req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+	req.Commit = gitCommit(cmd.Context(), from.files[0])
+	if err := preflight.Snapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
+		return false, located(err, specs)
+	}
+	done, err := c.AskingPeer().Apply(cmd.Context(), req)
+	switch {
+	case err != nil:
+		return false, located(err, specs)
+	case output != "":
+		if err := c.Term.PrintMessage(done, output); err != nil {
+			return true, err
+		}
+		return true, await(done)
+	}
+	c.Term.Applied(done)
+	if err := await(done); err != nil {
+		return true, err
+	}
+	printURLs(cmd.Context(), c, edits)
+	return true, nil
 }
 
 // noArgs refuses arguments, which are most likely files that lack their -f.

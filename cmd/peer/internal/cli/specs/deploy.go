@@ -69,25 +69,8 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 			case c.DryRun():
 				return planDeploy(cmd, c, from)
 			}
-			var specs []specFile
-			var edits []*apiv1.Edit
-			switch from.compose.Build = d.Build; {
-			case len(from.files) > 0:
-				specs, edits, err = readEdits(ctx, c, from)
-			default:
-				if _, err = from.project(ctx); err == nil {
-					edits, err = buildDockerfile(ctx, c, d, dir, name)
-				}
-			}
-			if err != nil {
-				return err
-			}
-			d.Commit = gitCommit(ctx, append(from.files, dir)[0])
-			if err := d.RollOut(ctx, noteOf(note, specs), edits); err != nil {
-				return located(err, specs)
-			}
-			printURLs(ctx, c, edits)
-			return nil
+			from.compose.Build = d.Build
+			return from.inTurn(c, func() (bool, error) { return deployFiles(ctx, c, d, from, target{dir, name}, note) })
 		},
 	}
 	from.flags(cmd)
@@ -105,6 +88,36 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 	command.Tolerate(cmd, "build", "")
 	command.Tolerate(cmd, "wait", "")
 	return cmd
+}
+
+// target is the directory of a deploy, and the name of the deployment for a Dockerfile alone.
+type target struct{ dir, name string }
+
+// deployFiles reads and builds files, and rolls them out.
+func deployFiles(
+	ctx context.Context, c *command.Parts, d deploy.Session, from sources, to target, note string,
+) (isWritten bool, err error) {
+	var specs []specFile
+	var edits []*apiv1.Edit
+	if len(from.files) > 0 {
+		specs, edits, err = readEdits(ctx, c, from)
+	} else if _, err = from.project(ctx); err == nil {
+		edits, err = buildDockerfile(ctx, c, d, to.dir, to.name)
+	}
+	if err != nil {
+		return false, err
+	}
+
+	d.Commit = gitCommit(ctx, append(from.files, to.dir)[0])
+	d.Applied = func(done *apiv1.ApplyResponse) {
+		isWritten = true
+		c.Term.Applied(done)
+	}
+	if err := d.RollOut(ctx, noteOf(note, specs), edits); err != nil {
+		return isWritten, located(err, specs)
+	}
+	printURLs(ctx, c, edits)
+	return true, nil
 }
 
 // buildDockerfile builds a directory, and returns the edits of its deployment in the chosen namespace.

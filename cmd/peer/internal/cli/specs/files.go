@@ -26,7 +26,12 @@ import (
 // readEdits returns the specs in the files, and the edits that apply them.
 func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []*apiv1.Edit, error) {
 	s.compose.Adoption = takeover.Finished(c.Conn.Peer())
-	specs, edits, _, err := readProject(ctx, c, s)
+	specs, edits, project, err := readProject(ctx, c, s)
+	for _, e := range edits {
+		if key := client.KeyOf(e.GetKey()); project != nil && compose.IsInventory(key) && key.Namespace == project.Namespace {
+			e.Seen = project.Seen
+		}
+	}
 	return specs, edits, err
 }
 

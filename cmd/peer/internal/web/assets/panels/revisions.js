@@ -17,7 +17,7 @@ import { authorOf } from "./history.js";
 const pageSize = 20;
 
 /** @type {Record<string, Tone>} */
-const outcomeTones = { "rolling out": "busy", works: "good", failed: "critical", undone: "critical" };
+const outcomeTones = { "rolling out": "busy", works: "good", failed: "critical", undone: "critical", mixed: "critical" };
 
 /** @type {Record<import("../core/reversal.js").Reversal["verb"], Tone>} */
 const verbTones = { Change: "warning", Delete: "critical", Restore: "good", Keep: "idle" };

@@ -1,0 +1,46 @@
+package facts
+
+import (
+	"context"
+	"time"
+
+	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/peer"
+)
+
+// mixedCheck returns the check that names each mixed project at its first deployment. The machine that settles projects runs it.
+func mixedCheck(core *peer.Driver) observe.Check {
+	return observe.NewCheck("the order of changes", 30*time.Second, func(ctx context.Context) (found []finding.Finding, err error) {
+		err = core.Query(ctx, func(c *peer.Core) {
+			if project.Leads(c) {
+				found = mixedProjects(c)
+			}
+		})
+		return found, err
+	})
+}
+
+func mixedProjects(c *peer.Core) (found []finding.Finding) {
+	seen := map[string]bool{}
+	for _, o := range c.Objects("Deployment") {
+		name := o.Key.Namespace
+		if o.Deleted || seen[name] {
+			continue
+		}
+		seen[name] = true
+
+		if reason := peer.OrderOf(c, name).Mixed(); reason != "" {
+			found = append(found, finding.Finding{
+				Object: o.Key, Code: finding.ProjectMixed, Severity: finding.Warning,
+				Sentence: "its project is mixed, since two changes were written at the same time: " + reason,
+				Remedy: finding.Remedy{
+					Text:    "Check the data, and see both changes in `peer history project/" + name + "`. Then deploy the files that should run.",
+					Command: "peer deploy",
+				},
+			})
+		}
+	}
+	return found
+}
