@@ -134,7 +134,7 @@ func TestForksKnowAllKinds(t *testing.T) {
 		}
 	}
 	slices.Sort(names)
-	if got, want := strings.Join(names, " "), "Alert Allow Config Deployment Exemption Job Pod Secret Service Site Volume"; got != want {
+	if got, want := strings.Join(names, " "), "Alert Allow Config Deployment Exemption Job MaintenanceMode Pod Secret Service Site Volume"; got != want {
 		t.Errorf("the kinds are %s, want %s", got, want)
 	}
 }

@@ -154,7 +154,9 @@ func TestALoserThatMayHaveMigratedDataLeavesTheProjectMixed(t *testing.T) {
 }
 
 func TestASiteThatALoserHasRemovedStaysRemoved(t *testing.T) {
-	site := func(host string) string { return "{kind: Site, name: admin, spec: {hosts: [" + host + "], to: 'web:80'}}\n---\n" }
+	site := func(host string) string {
+		return "{kind: Site, name: admin, spec: {hosts: [" + host + "], to: 'web:80'}}\n---\n"
+	}
 	for _, winners := range []string{site("a.test"), site("b.test")} {
 		f := contest(t, idle("web", "V: base")+site("a.test"), idle("web", "V: bob"), idle("web", "V: alice")+winners, true, func(*following) {})
 		f.wantDeployed(idle("web", "V: alice"), "site/admin stays deleted")
