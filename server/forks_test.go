@@ -134,7 +134,8 @@ func TestForksKnowAllKinds(t *testing.T) {
 		}
 	}
 	slices.Sort(names)
-	if got, want := strings.Join(names, " "), "Alert Allow Config Deployment Exemption Job MaintenanceMode Pod Secret Service Site Volume"; got != want {
+	const want = "Alert Allow Config Deployment Exemption Job MaintenanceMode Pod Secret Service Site Volume"
+	if got := strings.Join(names, " "); got != want {
 		t.Errorf("the kinds are %s, want %s", got, want)
 	}
 }
