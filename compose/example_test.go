@@ -86,7 +86,7 @@ func ExampleProject_Track() {
 	// deployment/shop/worker created
 	// service/shop/web created
 	// service/shop/worker created
-	// config/shop/compose-objects unchanged
+	// config/shop/compose-objects changed
 	// deployment/shop/web unchanged
 	// service/shop/web unchanged
 	// deployment/shop/worker deleted

@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -23,6 +24,10 @@ type Cluster interface {
 
 // The config that lists the objects which came from the files, and its field. Others in the namespace are never pruned.
 const inventory, inventoryField = config.Inventory, config.InventoryObjects
+
+// inventoryDeleted names the objects that the last apply has deleted, and that keep their lines. So an apply that brings one back changes
+// the inventory, and a concurrent one reads its files again.
+const inventoryDeleted = "spec.values.deleted"
 
 // IsInventory reports whether an object lists the objects of a project.
 func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inventory) }
@@ -70,6 +75,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		return nil, err
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(lines, " "))}
+	if len(gone) > 0 {
+		p.Objects[own][inventoryDeleted] = api.Str(fmt.Sprint(gone))
+	}
 	sources.addTo(p.Objects[own], lines)
 	p.memory.addTo(p.Objects[own])
 	if shared != "" {

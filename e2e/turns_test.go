@@ -34,14 +34,14 @@ func TestChangesOfAProjectAreWrittenInTurnOrOneWins(t *testing.T) {
 	for round := range 10 {
 		var writers sync.WaitGroup
 		for n := 1; n <= 2; n++ {
-			file := filesOfTurns(t, fmt.Sprintf("BY_%d=%d", n, round), "a", "b", fmt.Sprintf("only-%d", n))
+			file := filesOfTurns(t, fmt.Sprintf("BY_%d=round-%d", n, round), "a", "b", fmt.Sprintf("only-%d", n))
 			writers.Go(func() { says(t, c.ask(t, n, "", "apply", "-f", file, "--prune").String(), "exit code 0") })
 		}
 		writers.Wait()
 
 		until(t, "one version", func() bool {
 			got := specs(3)
-			return strings.Contains(got, "BY_1") != strings.Contains(got, "BY_2") && strings.Count(got, fmt.Sprintf(`: "%d"`, round)) == 3
+			return strings.Contains(got, "BY_1") != strings.Contains(got, "BY_2") && strings.Count(got, fmt.Sprint("round-", round)) == 3
 		})
 	}
 	if history := c.must(t, 3, "history", "project/turns"); strings.Contains(history, "superseded") {
