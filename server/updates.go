@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/peer"
 	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/volumes/record"
 )
@@ -48,14 +47,6 @@ func Commit(ctx context.Context, s *Server, author string, change project.Change
 
 	_, err := s.changes.Write(ctx, set)
 	return err
-}
-
-// CommitUpdate writes the edit of one deployment as the peer's updater.
-//
-// Deprecated: Use [Commit].
-func CommitUpdate(ctx context.Context, s *Server, change updater.Change) error {
-	all := project.Change{Edits: []peer.Edit{change.Edit}, Message: change.Message, Snapshot: change.Snapshot}
-	return Commit(ctx, s, updater.Author, all, []api.Key{change.Edit.Key})
 }
 
 // statusOn is like Status, on any machine.

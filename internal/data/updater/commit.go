@@ -16,14 +16,6 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Change is an edit of one deployment. Only a released function of package server still takes it.
-type Change struct {
-	Edit    peer.Edit
-	Message string
-	// Snapshot says that the volumes concerned need snapshots first.
-	Snapshot bool
-}
-
 // Author names the updater in histories. No user can have such a name.
 const Author = "loop-update"
 
