@@ -202,7 +202,7 @@ func TestAProjectEndsWithTheFilesOfOneDeploy(t *testing.T) {
 
 			for _, m := range f.machines {
 				if got := deployed(m); !slices.ContainsFunc(all, got.equals) {
-					t.Errorf("%s has %v, which nobody has deployed", m.name, got)
+					t.Errorf("%s has %v, want the files of one deploy", m.name, got)
 				}
 			}
 		})

@@ -19,7 +19,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Whole change sets that were written concurrently have merged field by field, into a version that nobody has deployed. A settlement
+// Whole change sets that were written concurrently have merged field by field, into a mixture of their versions. A settlement
 // undoes the sets that lose. Their volumes, credentials and revocations stay, and so do the programs that may have migrated data.
 
 // IsOrdered reports whether all machines record the order of whole change sets. Otherwise a settlement could undo a later set.

@@ -2,7 +2,6 @@ package workloads
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -10,17 +9,14 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
 )
 
-// confirmMaintenance returns when a switch that was written is in force, or else an error with the code [exit.NotInForce].
+// confirmMaintenance returns when a switch that was written is in force, or else an error with the code [api.NotInForce].
 func confirmMaintenance(ctx context.Context, c *command.Parts, name string, req *apiv1.AwaitMaintenanceRequest) error {
-	notInForce := func(format string, args ...any) error {
-		return &exit.Status{Code: exit.NotInForce, Err: fmt.Errorf(format, args...)}
-	}
+	notInForce := func(format string, args ...any) error { return api.Errorf(api.NotInForce, format, args...) }
 
 	got, err := c.Conn.Peer().AwaitMaintenance(ctx, req)
 	switch {
