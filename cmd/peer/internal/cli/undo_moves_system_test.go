@@ -49,7 +49,7 @@ var operatorMoves = map[string][]string{
 var harmlessCalls = map[string]string{
 	"Plan": "only reads", "Reveal": "only reads", "ExportImage": "only reads",
 	"Exec": "acts inside a container", "RunOneOff": "acts inside a container", "Copy": "acts inside a container",
-	"Forward": "reaches only a container",
+	"Forward": "reaches only a container", "AwaitMaintenance": "only waits",
 }
 
 // operator makes random moves.
