@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"errors"
+	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
 )
@@ -31,7 +32,7 @@ func (c PodCheck) all(pods []*apiv1.ObjectState) (proven bool, lacking error) {
 // Await prints the steps of new workloads until they run, and fails if one doesn't. It changes nothing. check is optional.
 func (s Session) Await(ctx context.Context, workloads []*apiv1.Key, check PodCheck) error {
 	w := s.watch(ctx, nil) // no pod counts as old
-	w.workloads, w.check = workloads, check
+	w.workloads, w.check, w.began = workloads, check, time.Time{}
 	failed, err := w.follow(ctx)
 	if failed != "" {
 		return errors.New(failed)

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"slices"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -34,30 +33,4 @@ func mounts(o *apiv1.Object, key api.Key) bool {
 		}
 	}
 	return false
-}
-
-// converting returns the volumes of some pods for which sync has yet to be turned on or off.
-func (s Session) converting(ctx context.Context, pods []*apiv1.ObjectState) (list []*apiv1.ObjectState) {
-	asked := map[string]bool{}
-	for _, p := range pods {
-		namespace := p.GetObject().GetKey().GetNamespace()
-		if asked[namespace] || !pod.HasVolumes(p.GetObject().GetFields()) {
-			continue
-		}
-		asked[namespace] = true
-		got, _ := s.Peer.Status(ctx, &apiv1.StatusRequest{Key: client.KeyTo(volume.Key(namespace, ""))}) // the next round asks again
-		list = append(list, got.GetObjects()...)
-	}
-
-	return slices.DeleteFunc(list, func(state *apiv1.ObjectState) bool {
-		v := volumeOf(state)
-		return v.Sync == v.Claim.Sync || !slices.ContainsFunc(pods, func(p *apiv1.ObjectState) bool { return mounts(p.GetObject(), v.Key) })
-	})
-}
-
-// isAtWork reports whether a machine is converting a volume right now. It may have to copy all data, and the step has its own timeout.
-func isAtWork(v *apiv1.ObjectState) bool {
-	return slices.ContainsFunc(v.GetSteps(), func(s *apiv1.StepStatus) bool {
-		return s.GetStep() == volume.StepHold && s.GetState() == "running"
-	})
 }

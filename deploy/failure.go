@@ -12,58 +12,27 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/base/rpc"
-	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/volume"
 )
 
-// conclude returns the error of the whole rollout, which has failed for a reason, or else works. The cluster may have seen a failure
-// first, and gone back; the workloads then work, too.
-func (r revisionRun) conclude(ctx context.Context, reason string) error {
-	if r.done.GetChangeSet() == "" && reason != "" {
-		return errors.New("the rollout failed, and nothing had changed")
-	}
+// fail has the peer record the failure and take the way back, unless the cluster has done so. It returns the error of the whole rollout.
+func (r revisionRun) fail(ctx context.Context, reason string) error {
 	if r.done.GetChangeSet() == "" {
-		return nil
+		return errors.New("the rollout failed, and nothing had changed")
 	}
 
 	back := r.watch(ctx, r.workedBefore())
 	request := &apiv1.FailRevisionRequest{ChangeSet: r.done.GetChangeSet(), Reason: reason, GoBack: r.goBack, Author: r.Author}
-	request.Project = projectOf(r.done)
 	end, err := r.Peer.FailRevision(ctx, request)
-	if rpc.LacksCall(err) {
-		end, err = r.failOnOlderPeer(ctx, request)
-	}
-	switch {
-	case client.Is(err, api.NotInForce):
-		return err
-	case err != nil && reason != "":
+	if err != nil {
 		return fmt.Errorf("the rollout failed, and so did going back: %w", client.AsError(err))
-	case err != nil:
-		return fmt.Errorf("the pods run, but the peer does not say with which revision: %w", client.AsError(err))
-	case end.GetReason() == "":
-		return nil
-	case reason == "":
-		r.Say("%s", end.GetReason())
 	}
 
-	verdict := "the rollout failed, and its specs stay"
+	result := "the rollout failed, and its specs stay"
 	if end.GetUndone() {
-		verdict = back.awaitReturn(ctx, end)
+		result = back.awaitReturn(ctx, end)
 	}
-	return errors.New(strings.TrimSpace(verdict + "\n" + end.GetReport()))
-}
-
-// projectOf returns the namespace of the first object of a change set that has one.
-func projectOf(done *apiv1.ApplyResponse) string {
-	for _, o := range done.GetOutcomes() {
-		if namespace := o.GetKey().GetNamespace(); namespace != "" {
-			return namespace
-		}
-	}
-	return ""
+	return errors.New(strings.TrimSpace(result + "\n" + end.GetReport()))
 }
 
 // workedBefore returns the workloads of the rollout that worked before it.
@@ -90,58 +59,6 @@ func (w *watcher) awaitReturn(ctx context.Context, end *apiv1.FailRevisionRespon
 		return "the rollout failed, and so does the version before: " + failed
 	}
 	return "the rollout failed, and the version before is back"
-}
-
-// failOnOlderPeer stands in for FailRevision with a peer before 0.4.0. It can't tell whether a program has started, so any workload
-// with volumes that works is a reason to stay.
-func (r revisionRun) failOnOlderPeer(ctx context.Context, req *apiv1.FailRevisionRequest) (*apiv1.FailRevisionResponse, error) {
-	end := &apiv1.FailRevisionResponse{Reason: req.GetReason()}
-	if req.GetReason() == "" || !req.GetGoBack() {
-		return end, nil
-	}
-
-	command := "peer rollback " + req.GetChangeSet()
-	if len(r.done.GetSnapshots()) > 0 {
-		command += " --with-data"
-		end.Report = fmt.Sprintf("The data was not rolled back. If the new program has changed it, `%s` restores it.", command)
-	}
-	only, obstacle, err := r.undoable(ctx)
-	if err != nil || obstacle != "" {
-		end.Report = fmt.Sprintf("The change has not gone back as a whole, since %s. To go back, run `%s`.", obstacle, command)
-		return end, err
-	}
-	if len(only) == 0 {
-		end.Report = fmt.Sprintf("Only new objects have failed, and they stay. To delete them, run `peer rollback %s`.", req.GetChangeSet())
-		return end, nil
-	}
-
-	back := &apiv1.RollbackRequest{ChangeSet: req.GetChangeSet(), Only: only, Message: "go back after a failed deploy", Author: r.Author}
-	end.Applied, err = r.Peer.Rollback(ctx, back)
-	end.Undone = true
-	return end, err
-}
-
-// undoable returns the objects that go back, or why none does.
-func (r revisionRun) undoable(ctx context.Context) (keys []*apiv1.Key, obstacle string, err error) {
-	for _, o := range r.done.GetOutcomes() {
-		key := client.KeyOf(o.GetKey())
-		state, err := r.state(ctx, o.GetKey())
-		now := state.GetObject()
-		hasData := api.Fields(now.GetStatus()).String("status.last") == job.Succeeded || pod.HasVolumes(now.GetFields())
-
-		switch {
-		case err != nil:
-			return nil, "", err
-		case r.before[key] == nil, volume.Is(key), compose.IsInventory(key), o.GetResult() == "unchanged":
-		case now != nil && now.GetRev() != o.GetRev():
-			return nil, fmt.Sprintf("someone has changed %s since", key), nil
-		case hasData && now.GetVerdict() == "converged" && !runsLater(now.GetFields()):
-			return nil, fmt.Sprintf("%s has run, and may have changed data", key), nil
-		default:
-			keys = append(keys, o.GetKey())
-		}
-	}
-	return keys, "", nil
 }
 
 // keepOutput notes the last lines of a new pod that fails, since its logs go with it when its workload goes back.

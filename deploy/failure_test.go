@@ -38,6 +38,13 @@ func (f *failingWorker) Status(_ context.Context, req *apiv1.StatusRequest) (*ap
 	return &apiv1.StatusResponse{Objects: []*apiv1.ObjectState{worker}}, nil
 }
 
+func (f *failingWorker) Judge(context.Context, *apiv1.JudgeRequest) (*apiv1.JudgeResponse, error) {
+	if f.looks.Load() > 1 {
+		return &apiv1.JudgeResponse{State: "failed", Reason: "pod/worker: revision 2 failed: " + f.message}, nil
+	}
+	return &apiv1.JudgeResponse{State: "waiting"}, nil
+}
+
 func (f *failingWorker) Logs(_ context.Context, _ *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
 	if f.looks.Load() > 1 {
 		return connect.NewError(connect.CodeNotFound, nil)

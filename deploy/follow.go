@@ -39,6 +39,7 @@ func (s Session) Follow(ctx context.Context, edits []*apiv1.Edit) (func(*apiv1.A
 }
 
 func (w *watcher) awaitAll(ctx context.Context, done *apiv1.ApplyResponse) error {
+	w.done = done
 	if len(w.workloads) > 0 {
 		failed, err := w.follow(ctx)
 		if failed != "" {
@@ -66,7 +67,7 @@ func (w *watcher) recordFailure(ctx context.Context, done *apiv1.ApplyResponse, 
 	}
 }
 
-// awaitOutcome waits until an object without pods has converged. For a workload, which has, it checks the revision.
+// awaitOutcome waits until an object without pods has converged. For a workload, which has, it checks that no person holds it back.
 func (w *watcher) awaitOutcome(ctx context.Context, o *apiv1.Outcome) error {
 	for {
 		now, err := w.state(ctx, o.GetKey())
@@ -74,7 +75,7 @@ func (w *watcher) awaitOutcome(ctx context.Context, o *apiv1.Outcome) error {
 			return err
 		}
 		if hasPods(now.GetObject().GetFields()) {
-			return w.checkRevision(now.GetObject(), o.GetRev())
+			return w.checkHeld(now.GetObject())
 		}
 		if ok, err := client.Holds(now, "converged"); ok || err != nil {
 			return err
@@ -139,11 +140,11 @@ func (w *watcher) overdue(ctx context.Context) error {
 	defer cancel()
 	late := "the rollout has not ended after " + api.FormatDuration(w.Timeout) + ", and goes on"
 
-	workloads, pods, err := w.read(ctx)
+	workloads, _, err := w.read(ctx)
 	if err != nil {
 		return timeoutError(late + ": " + client.AsError(err).Error())
 	}
-	for _, s := range append(workloads, w.converting(ctx, pods)...) {
+	for _, s := range workloads {
 		if ok, _ := client.Holds(s, "converged"); !ok {
 			why, _ := w.Peer.Why(ctx, &apiv1.WhyRequest{Key: s.GetObject().GetKey()}) // the timeout is reported anyway
 			return timeoutError(strings.TrimSpace(late + "\n" + why.GetSentence() + "\n" + why.GetFix()))
@@ -152,14 +153,9 @@ func (w *watcher) overdue(ctx context.Context) error {
 	return timeoutError(late + ": the pods must stay ready for " + api.FormatDuration(steady))
 }
 
-// checkRevision fails if a workload no longer has the revision that a change set gave it, or if `peer roll` keeps all pods from it.
-func (s Session) checkRevision(o *apiv1.Object, rev string) error {
+// checkHeld fails if `peer roll` keeps all pods of a workload from its revision.
+func (s Session) checkHeld(o *apiv1.Object) error {
 	key, fields, status := client.KeyOf(o.GetKey()), api.Fields(o.GetFields()), api.Fields(o.GetStatus())
-	if o.GetRev() != rev {
-		return fmt.Errorf("%s was rolled back or changed again, and has revision %s instead of %s; see `peer history %[1]s`",
-			key, o.GetRev(), rev)
-	}
-
 	if fields.String("lifecycle.target") == api.TargetStopped {
 		s.Say("warning: %s is stopped, so no pod has tried the change; start it with `peer start %[1]s`", key)
 		return nil

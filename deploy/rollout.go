@@ -34,7 +34,6 @@ type revisionRun struct {
 	before map[api.Key]*apiv1.Object
 	// goBack means that it is undone after a failure, if that is safe for the data.
 	goBack bool
-	done   *apiv1.ApplyResponse
 }
 
 // RollOut applies the edits, and waits until their workloads run. If one fails, all objects that it has changed or deleted go back,
@@ -121,14 +120,15 @@ func (s Session) changedWorkloads(ctx context.Context, done *apiv1.ApplyResponse
 func (r revisionRun) await(ctx context.Context) error {
 	r.Applied(r.done)
 	failed, err := r.follow(ctx)
-	if err != nil {
+	if err != nil && !client.Is(err, api.NotInForce) {
 		r.Say("the rollout goes on; `peer status` shows it")
+	}
+	if err != nil || failed == "" {
 		return err
 	}
-	if failed != "" {
-		r.Say("%s", failed)
-	}
-	return r.conclude(ctx, failed)
+
+	r.Say("%s", failed)
+	return r.fail(ctx, failed)
 }
 
 // refreshes reports whether an edit asks for a newer image of some container.

@@ -3,8 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -21,10 +20,6 @@ const (
 	poll = 250 * time.Millisecond
 	// steady is how long all pods have to stay ready. A program without a probe is ready even if it soon exits.
 	steady = 3 * time.Second
-	// attempts is the number of consecutive failures after which a pod is broken.
-	attempts = 3
-	// neighbours is how long a pod may be broken while other workloads start. Many programs exit until their database answers.
-	neighbours = time.Minute
 	// outage is how long the peer may be unreachable.
 	outage = 30 * time.Second
 )
@@ -33,12 +28,12 @@ const (
 type watcher struct {
 	Session
 	workloads []*apiv1.Key
-	old       map[string]bool   // pods with their revisions before the rollout
-	said      map[string]string // the last line about each pod and transfer
-	reached   map[string]bool   // earlier states and lines, which are no news
-	misses    map[string]uint32 // by pod ID: the failed attempts to find its image before the rollout
-	outputs   map[string]string // by workload ID: the last lines of a new pod that has failed
-	grace     time.Duration     // the longest stop.grace of a pod so far; an old container stops with its own
+	done      *apiv1.ApplyResponse // the change set, if there is one
+	began     time.Time            // zero if all pods may be to blame
+	old       map[string]bool      // pods with their revisions before the rollout
+	said      map[string]string    // the last line about each pod and transfer
+	reached   map[string]bool      // earlier states and lines, which are no news
+	outputs   map[string]string    // by workload ID: the last lines of a new pod that has failed
 	progress  time.Time
 	check     PodCheck // optional
 }
@@ -46,11 +41,10 @@ type watcher struct {
 // watch notes the state before a rollout.
 func (s Session) watch(ctx context.Context, workloads []*apiv1.Key) *watcher {
 	w := &watcher{Session: s, workloads: workloads, old: map[string]bool{}, said: map[string]string{}, reached: map[string]bool{}}
-	w.misses, w.outputs = map[string]uint32{}, map[string]string{}
+	w.outputs, w.began = map[string]string{}, time.Now()
 	_, pods, _ := w.read(ctx) // the next call reports the error
 	for _, p := range pods {
 		w.old[revision(p)], w.said[revision(p)] = true, describe(p)
-		w.misses[p.GetObject().GetId()] = imageMiss(p).GetFailures()
 	}
 	return w
 }
@@ -76,67 +70,73 @@ func (w *watcher) read(ctx context.Context) (workloads, pods []*apiv1.ObjectStat
 			return !ids[p.GetObject().GetId()] && !ids[client.ParentID(p.GetObject())]
 		})...)
 	}
-	for _, p := range pods {
-		w.grace = max(w.grace, api.Fields(p.GetObject().GetFields()).Duration("spec.stop.grace"))
-	}
 	return workloads, pods, nil
 }
 
-// follow prints each step until the workloads are steady. If they fail, it returns the reason.
+// follow prints each step until the cluster's verdict ends the rollout. If that has failed, it returns the reason.
 func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 	w.progress = time.Now()
-	var converting []*apiv1.ObjectState
 	for unsteady, heard, round := w.progress, w.progress, 1; wake.After(ctx, poll); round++ {
 		workloads, pods, err := w.read(ctx)
-		switch {
-		case err != nil && time.Since(heard) < outage:
-			continue
-		case err != nil:
+		var v *apiv1.JudgeResponse
+		if err == nil {
+			if w.show(ctx, pods, round%4 == 0) {
+				unsteady = time.Now()
+			}
+			v, err = w.ask(ctx, workloads)
+		}
+		if err != nil && time.Since(heard) > outage {
 			return "", err
-		case len(workloads) < len(w.workloads):
-			return "", errors.New("someone has deleted a part of the rollout")
+		}
+		if err != nil {
+			continue
 		}
 		heard = time.Now()
-		for _, p := range pods {
-			if w.report(revision(p), describe(p), p.GetObject().GetPhase()) {
-				unsteady = heard
-				w.keepOutput(ctx, p)
-			}
-		}
-		if round%4 == 0 {
-			for _, i := range w.Peer.Arriving(ctx, pods) {
-				w.report(i.GetMachine()+i.GetName(), text.Transfer(i), text.Transfer(i))
-			}
-		}
-		late := slices.DeleteFunc(workloads, func(s *apiv1.ObjectState) bool { ok, _ := client.Holds(s, "converged"); return ok })
-		before := len(converting)
-		converting = w.converting(ctx, pods)
-		if len(converting) < before {
-			w.progress = heard
-		}
-		if slices.ContainsFunc(converting, isAtWork) {
-			unsteady = heard
-			continue
-		}
-		late = append(late, converting...)
-		if len(late) > 0 {
-			unsteady = heard
-			if failed := w.judge(ctx, late, pods); failed != "" {
-				return failed, ctx.Err()
-			}
-			continue
-		}
 
-		switch proven, lacking := w.check.all(pods); {
-		case lacking != nil && time.Since(w.progress) > w.Timeout:
-			return lacking.Error(), ctx.Err()
-		case lacking != nil:
-			w.report("check", lacking.Error(), lacking.Error())
-		case proven || heard.Sub(unsteady) > steady:
-			return "", nil
+		switch state := verdict.State(v.GetState()); {
+		case state.HasFailed():
+			return w.explain(ctx, v, workloads, pods), ctx.Err()
+		case state == verdict.Unconfirmed, state == verdict.Replaced, state == verdict.Superseded:
+			return "", api.Errorf(api.NotInForce, "the change is not in force: %s", w.explain(ctx, v, workloads, pods))
+		case len(workloads) < len(w.workloads):
+			return "", api.Errorf(api.NotInForce, "someone has deleted a part of the rollout")
+		case state == verdict.Converting:
+			unsteady, w.progress = heard, heard
+		case !state.Runs():
+			unsteady = heard
+		default:
+			if failed, isOver := w.confirm(pods, heard.Sub(unsteady)); isOver {
+				return failed, nil
+			}
 		}
 	}
 	return "", ctx.Err()
+}
+
+// show prints the news of some pods, and reports whether there was any.
+func (w *watcher) show(ctx context.Context, pods []*apiv1.ObjectState, withTransfers bool) (hasNews bool) {
+	for _, p := range pods {
+		if w.report(revision(p), describe(p), p.GetObject().GetPhase()) {
+			hasNews = true
+			w.keepOutput(ctx, p)
+		}
+	}
+	if withTransfers {
+		for _, i := range w.Peer.Arriving(ctx, pods) {
+			w.report(i.GetMachine()+i.GetName(), text.Transfer(i), text.Transfer(i))
+		}
+	}
+	return hasNews
+}
+
+// confirm reports whether pods that run have done so for long enough, or have passed or failed the watcher's check.
+func (w *watcher) confirm(pods []*apiv1.ObjectState, steadyFor time.Duration) (failed string, isOver bool) {
+	proven, lacking := w.check.all(pods)
+	if lacking == nil {
+		return "", proven || steadyFor > steady
+	}
+	w.report("check", lacking.Error(), lacking.Error())
+	return lacking.Error(), time.Since(w.progress) > w.Timeout
 }
 
 // report prints a line if it has changed, and reports whether it has.
@@ -155,63 +155,6 @@ func (w *watcher) report(subject, line, state string) bool {
 	w.reached[first] = true
 	w.Say("  %s", quote(line))
 	return true
-}
-
-// judge returns the reason to give up on unfinished workloads, or "".
-func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) string {
-	if missing := w.missingImage(ctx, late, pods); missing != "" {
-		return missing
-	}
-
-	changed := map[string]bool{} // workloads whose pods are starting
-	for _, p := range pods {
-		awaitsDependency := trouble(p).GetStep() == "objects" // it can't come to the help of a pod that fails
-		if !awaitsDependency && (!w.old[revision(p)] || p.GetObject().GetVerdict() != "converged") {
-			changed[workloadID(p)] = true
-		}
-	}
-	for _, p := range pods {
-		if s := trouble(p); s.GetFailures() >= attempts && s.GetStep() == "container" && !w.old[revision(p)] &&
-			(len(changed) == 1 || time.Since(w.progress) > neighbours) {
-			reason := fmt.Sprintf("%s keeps failing: %s", client.KeyOf(p.GetObject().GetKey()), s.GetMessage())
-			return w.withOutput(ctx, reason, &apiv1.Object{Id: workloadID(p)}, pods)
-		}
-	}
-	for _, s := range late {
-		if _, err := client.Holds(s, "converged"); err != nil {
-			return w.withOutput(ctx, err.Error(), s.GetObject(), pods)
-		}
-	}
-	patience := max(w.Timeout, probeTime(pods))
-	if slices.ContainsFunc(pods, mayBeStopping) {
-		patience += 2 * w.grace // one for open requests, and one for the exit
-	}
-	if time.Since(w.progress) < patience {
-		return ""
-	}
-	why, _ := w.Peer.Why(ctx, &apiv1.WhyRequest{Key: late[0].GetObject().GetKey()})
-	return strings.TrimSpace(fmt.Sprintf("no progress for %s: %s\n%s", api.FormatDuration(patience), why.GetSentence(), why.GetFix()))
-}
-
-// probeTime returns the longest time that a pod's probes may take, among the pods whose probes have no verdict yet.
-func probeTime(pods []*apiv1.ObjectState) (longest time.Duration) {
-	for _, p := range pods {
-		for _, s := range p.GetSteps() {
-			if s.GetStep() == api.TargetReady && s.GetState() == "running" {
-				longest = max(longest, time.Duration(s.GetUntilMs()-s.GetSinceMs())*time.Millisecond-pod.ReadyTimeout)
-			}
-		}
-	}
-
-	return longest
-}
-
-// mayBeStopping reports whether a pod's machine is replacing or removing containers that have run.
-func mayBeStopping(p *apiv1.ObjectState) bool {
-	atWork := func(s *apiv1.StepStatus) bool {
-		return s.GetStep() == "container" && (s.GetState() == "running" || s.GetState() == "undoing")
-	}
-	return api.Fields(p.GetObject().GetStatus()).Bool("status.running") && slices.ContainsFunc(p.GetSteps(), atWork)
 }
 
 // trouble returns a step that has failed, or nil.

@@ -2,51 +2,83 @@ package server
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server/internal/changes"
 	"starling.dev/starling/server/internal/present"
 )
 
-// FailRevision records that the rollout of a change set has failed, and undoes it if that is asked for and safe.
-func (s *Server) FailRevision(ctx context.Context, req *apiv1.FailRevisionRequest) (*apiv1.FailRevisionResponse, error) {
-	out := &apiv1.FailRevisionResponse{}
-	var change project.Change
-	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if fault := supersededFault(ctx, c, req.GetProject(), req.GetChangeSet()); fault != nil {
-			return fault
+// Judge returns the verdict on a rollout. It writes nothing.
+func (s *Server) Judge(ctx context.Context, req *apiv1.JudgeRequest) (*apiv1.JudgeResponse, error) {
+	var objects, workloads []api.Key
+	for _, key := range req.GetObjects() {
+		objects = append(objects, wire.KeyOf(key))
+	}
+	for _, key := range req.GetWorkloads() {
+		workloads = append(workloads, wire.KeyOf(key))
+	}
+	for _, key := range slices.Concat(objects, workloads) {
+		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Read, key)); fault != nil {
+			return nil, wire.Error(fault)
 		}
-		if req.GetReason() == "" && !project.HasFailedLately(c, req.GetChangeSet()) { // as after each deploy, so it has to be cheap
-			return nil
-		}
-		r, end, fault := revisionToEnd(ctx, c, req.GetChangeSet())
-		if fault != nil {
-			return fault
-		}
-
-		if req.GetReason() != "" && end.Outcome != project.Failed && end.Outcome != project.Undone {
-			change, fault = r.Fail(c, req.GetReason(), req.GetGoBack())
-			end = change.Record
-		}
-		if end.Outcome == project.Failed || end.Outcome == project.Undone {
-			out.Reason, out.Undone, out.Report = end.Detail, end.Outcome == project.Undone, strings.Join(r.Report(c, end), "\n")
-		}
-		return fault
-	})
-	if err != nil || change.Record.Ends == "" {
-		return out, err
 	}
 
-	done, err := s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
+	patience := project.Patience{
+		Idle: time.Duration(req.GetIdleMs()) * time.Millisecond, Limit: time.Duration(req.GetLimitMs()) * time.Millisecond,
+		IsAttended: true, NeedsImages: req.GetNeedsImages(),
+	}
+	var v project.Verdict
+	err := s.read(ctx, func(c *peer.Core) *api.Error {
+		since := time.Time{}
+		if req.GetAgeMs() > 0 {
+			since = c.Cluster(nil).Now().Add(-time.Duration(req.GetAgeMs()) * time.Millisecond)
+		}
+		v = project.Standing(c, project.Rollout{Set: req.GetChangeSet(), Objects: objects, Workloads: workloads, Since: since}, patience)
+		return nil
+	})
+
+	out := &apiv1.JudgeResponse{State: string(v.State), Reason: v.Reason}
+	if v.Object != (api.Key{}) {
+		out.Object = wire.KeyTo(v.Object)
+	}
+	return out, err
+}
+
+// errRecorded ends the plan of a failure that needs no write.
+var errRecorded = errors.New("there is no failure to record")
+
+// FailRevision records that the rollout of a change set has failed, and undoes it if that is asked for and safe.
+func (s *Server) FailRevision(ctx context.Context, req *apiv1.FailRevisionRequest) (*apiv1.FailRevisionResponse, error) {
+	var out *apiv1.FailRevisionResponse
+	var change project.Change
+	done, err := s.changes.WritePlanned(ctx, func() (changes.Set, error) { // the cluster may record the failure meanwhile
+		err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+			change, out, fault = planFailure(ctx, c, req)
+			return fault
+		})
+		if err == nil && change.Record.Ends == "" {
+			err = errRecorded
+		}
+		return changes.SetOf(req.GetAuthor(), change), err
+	})
+	if errors.Is(err, errRecorded) {
+		return out, nil
+	}
 	if err != nil {
 		return nil, err
 	}
+
 	if out.Undone {
 		s.nameRestored(ctx, done.Outcomes, change.Edits)
 		out.Applied = done
@@ -54,18 +86,24 @@ func (s *Server) FailRevision(ctx context.Context, req *apiv1.FailRevisionReques
 	return out, nil
 }
 
-// supersededFault returns the error for a change set that has lost against a concurrent one.
-func supersededFault(ctx context.Context, c *peer.Core, namespace, set string) *api.Error {
-	if namespace == "" || !access.CallerOf(ctx).Has(access.Need{Right: access.Read, Namespace: namespace}) {
-		return nil
+// planFailure returns the change that records a failure, which is zero if none is due, and the answer after it.
+func planFailure(ctx context.Context, c *peer.Core, req *apiv1.FailRevisionRequest) (
+	change project.Change, out *apiv1.FailRevisionResponse, fault *api.Error,
+) {
+	r, end, fault := revisionToEnd(ctx, c, req.GetChangeSet())
+	if fault != nil {
+		return change, nil, fault
 	}
-	winner := project.Winners(c, namespace)[set]
-	if winner == "" {
-		return nil
+	if req.GetReason() != "" && !verdict.State(end.Outcome).HasFailed() {
+		change, fault = r.Fail(c, req.GetReason(), req.GetGoBack())
+		end = change.Record
 	}
-	const format = "change set %s was written at the same time, and has won, so this change is not in force; " +
-		"see `peer history project/%s`, and deploy again if you still want it"
-	return api.Errorf(api.NotInForce, format, winner, namespace)
+
+	out = &apiv1.FailRevisionResponse{}
+	if state := verdict.State(end.Outcome); state.HasFailed() {
+		out.Reason, out.Undone, out.Report = end.Detail, state == verdict.Undone, strings.Join(r.Report(c, end), "\n")
+	}
+	return change, out, fault
 }
 
 // revisionToEnd returns a change set with its recorded outcome. It fails unless the caller may change all its objects.

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
@@ -114,7 +115,7 @@ func TestOneOfTwoConcurrentDeploysWinsInEveryObject(t *testing.T) {
 	winner := idle("web", "V: alice, SCHEMA: on") + idle("worker", "V: base") + idle("kept", "V: base") + idle("both", "A: a")
 	f := contest(t, base, loser, winner, true, func(*following) {})
 	f.wantDeployed(winner, "")
-	f.wantOutcomes(project.Applied, project.Superseded, project.Applied, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Superseded, verdict.Applied, verdict.Works)
 
 	for _, step := range []struct{ to, want string }{{"", base}, {"2", loser}, {"3", winner}} {
 		f.rollBack(step.to)

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/peer"
 )
@@ -25,8 +26,8 @@ func (f *following) wantObstacle(want string) {
 	}
 }
 
-func (f *following) recordedOutcome(revision int) string {
-	return project.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome
+func (f *following) recordedOutcome(revision int) verdict.State {
+	return verdict.State(project.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome)
 }
 
 func TestAStopHidesNoRunOfAnImage(t *testing.T) {
@@ -37,7 +38,7 @@ func TestAStopHidesNoRunOfAnImage(t *testing.T) {
 	f.runFor(10 * time.Second)
 	f.patch("worker", "lifecycle.target", api.TargetStopped)
 	f.after(4, 0, []int{0})
-	f.wantOutcomes(project.Applied, project.Failed)
+	f.wantOutcomes(verdict.Applied, verdict.Failed)
 }
 
 func TestASilentMachineMayRunTheImage(t *testing.T) {
@@ -84,7 +85,7 @@ func TestAnAppWhoseValuesStayIsNoPartOfATrial(t *testing.T) {
 	f.patch("worker", "lifecycle.target", api.TargetReady)
 	f.ship(f.leader(), specs("level: info, other: new"))
 	f.runRounds(5)
-	f.wantOutcomes(project.Applied, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Works)
 }
 
 func TestAConcurrentEditIsNotUndone(t *testing.T) {
@@ -109,7 +110,7 @@ func TestATrialThatNobodyHasFollowedIsNotUndone(t *testing.T) {
 	f.broken = 1
 	f.runContainer(f.leader(), sortedIDs(f.leader().host.pods)[0])
 	f.after(6, 0, []int{1, 1})
-	f.wantOutcomes(project.Applied, project.Failed)
+	f.wantOutcomes(verdict.Applied, verdict.Failed)
 }
 
 func TestAnApplyThatWasRepairedHasWorked(t *testing.T) {
@@ -141,7 +142,7 @@ func TestTheCrashesOfTheRevisionBeforeFailNoDeploy(t *testing.T) {
 		f.trials.Round(t.Context())
 	}
 	f.after(4, 0, []int{1, 1, 1})
-	f.wantOutcomes(project.Applied, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Works)
 }
 
 func TestStoppingAnAppThatFailsDoesNotProveItsUpdate(t *testing.T) {
@@ -150,7 +151,7 @@ func TestStoppingAnAppThatFailsDoesNotProveItsUpdate(t *testing.T) {
 	f.after(6, 1, []int{1, 1}, update.CodePaused, update.CodePaused)
 	f.patch("db", "lifecycle.target", api.TargetStopped)
 	f.after(4, 1, []int{1}, update.CodePaused, update.CodePaused)
-	f.wantOutcomes(project.Applied, project.Failed)
+	f.wantOutcomes(verdict.Applied, verdict.Failed)
 }
 
 func TestAStoppedPodHidesNoRunOfAnImage(t *testing.T) {
@@ -188,7 +189,7 @@ func TestADeployWhoseAppIsStoppedBeforeItFailsHasNotWorked(t *testing.T) {
 	f.round()
 	f.patch("worker", "lifecycle.target", api.TargetStopped)
 	f.runRounds(4)
-	if got := f.recordedOutcome(1); got == project.Worked {
+	if got := f.recordedOutcome(1); got == verdict.Worked {
 		t.Errorf("the outcome is %q, although the worker has hardly run", got)
 	}
 }
@@ -214,7 +215,7 @@ func TestAnAppWithoutReplicasHoldsUpNoTrial(t *testing.T) {
 	f.runRounds(2)
 	f.ship(f.leader(), withoutJobs(built(1), "replicas: 0,", ""))
 	f.runRounds(3)
-	if got := f.recordedOutcome(1); got != project.Worked {
-		t.Errorf("the recorded outcome is %q, want %q", got, project.Worked)
+	if got := f.recordedOutcome(1); got != verdict.Worked {
+		t.Errorf("the recorded outcome is %q, want %q", got, verdict.Worked)
 	}
 }

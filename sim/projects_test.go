@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/peer"
 )
@@ -69,9 +70,9 @@ func (f *following) revisions() []project.Revision {
 	return project.Revisions(f.leader().core, api.DefaultNamespace)
 }
 
-func (f *following) wantOutcomes(want ...string) {
+func (f *following) wantOutcomes(want ...verdict.State) {
 	f.t.Helper()
-	var got []string
+	var got []verdict.State
 	for _, o := range project.Outcomes(f.leader().core, f.revisions()) {
 		got = append(got, o.State)
 	}
@@ -124,13 +125,13 @@ func (f *following) wantReport(parts ...string) {
 func TestADeployRunsInTheOrderOfItsDependencies(t *testing.T) {
 	f := newMigrated(t, 1)
 	f.ship(f.leader(), migrated(built(1), ""))
-	f.wantOutcomes(project.Applied, project.RollingOut)
+	f.wantOutcomes(verdict.Applied, verdict.RollingOut)
 	f.after(3, 0, []int{1, 1})
 	f.wantFirstStarts("migrate:1 ")
 
 	f.broken = 1 // a crash after the trial undoes nothing
 	f.after(5, 0, []int{1, 1})
-	f.wantOutcomes(project.Applied, project.Worked)
+	f.wantOutcomes(verdict.Applied, verdict.Worked)
 }
 
 func TestAFailedMigrationIsUndoneAsOne(t *testing.T) {
@@ -138,7 +139,7 @@ func TestAFailedMigrationIsUndoneAsOne(t *testing.T) {
 	f.broken = 1
 	f.ship(f.leader(), migrated(built(1), ""))
 	f.after(3, 0, []int{0, 0})
-	f.wantOutcomes(project.Applied, project.Undone, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Works)
 	f.wantJobBuild("nightly", 0)
 	if want := []string{"migrate:1", "migrate:0"}; !slices.Equal(f.starts, want) {
 		t.Errorf("%q have started, want %q", f.starts, want)
@@ -151,7 +152,7 @@ func TestAFailedWorkerTakesTheAppBack(t *testing.T) {
 	f.broken, f.brokenIn = 1, "worker"
 	f.ship(f.leader(), withoutJobs(built(1), "", ""))
 	f.after(5, 0, []int{0, 0})
-	f.wantOutcomes(project.Applied, project.Undone, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Works)
 }
 
 func TestNothingGoesBackAfterAMigration(t *testing.T) {
@@ -159,7 +160,7 @@ func TestNothingGoesBackAfterAMigration(t *testing.T) {
 	f.broken, f.brokenIn = 1, "worker"
 	f.ship(f.leader(), migrated(built(1), ""))
 	f.after(5, 0, []int{1, 0})
-	f.wantOutcomes(project.Applied, project.Failed)
+	f.wantOutcomes(verdict.Applied, verdict.Failed)
 	f.wantReport("job/migrate has succeeded", "deployment/web: revision 2\n",
 		"deployment/worker: revision 1; its pods went back by themselves\n", "`peer rollback project/default --to 1`")
 
@@ -169,7 +170,7 @@ func TestNothingGoesBackAfterAMigration(t *testing.T) {
 	f.after(3, 0, []int{0, 0})
 	f.wantJobBuild("migrate", 1)
 	f.wantJobBuild("nightly", 0)
-	f.wantOutcomes(project.Applied, project.Failed, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Failed, verdict.Works)
 
 	if _, fault := project.Restore(f.leader().core, api.DefaultNamespace, ""); fault == nil || !strings.Contains(fault.Error(), "already") {
 		t.Errorf("a second rollback gives %v, want that it skips the failed revision and changes nothing", fault)
@@ -182,12 +183,12 @@ func TestOnlyAnotherImageKeepsAnAppWithDataFromGoingBack(t *testing.T) {
 
 	f.ship(f.leader(), withoutJobs("localhost/missing:1", withVolume, mountsData))
 	f.after(6, 0, []int{0, 0})
-	f.wantOutcomes(project.Applied, project.Undone, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Works)
 
 	f.broken, f.brokenIn = 1, "worker"
 	f.ship(f.leader(), withoutJobs(built(1), withVolume, mountsData))
 	f.after(6, 0, []int{1, 1})
-	f.wantOutcomes(project.Applied, project.Undone, project.Applied, project.Failed)
+	f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Applied, verdict.Failed)
 	f.wantReport("the new image of deployment/worker may have run")
 }
 
@@ -198,7 +199,7 @@ func TestALaterChangeEndsATrial(t *testing.T) {
 	f.ship(f.leader(), withoutJobs(built(1), "", ""))
 	f.patch("web", "spec.containers.app.image", built(2))
 	f.after(5, 0, []int{2, 0})
-	f.wantOutcomes(project.Applied, project.Failed, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Failed, verdict.Works)
 }
 
 // The machine that took the deploy, and that follows it, loses its power after each number of seconds.
@@ -228,11 +229,11 @@ func TestADeployEndsOnceWheneverItsMachineIsKilled(t *testing.T) {
 				}
 				if broken < 0 && len(f.revisions()) == 2 { // it goes back if the power cut has hit the migration
 					f.after(0, 0, []int{1, 1})
-					f.wantOutcomes(project.Applied, project.Works)
+					f.wantOutcomes(verdict.Applied, verdict.Works)
 					return
 				}
 				f.after(0, 0, []int{0, 0})
-				f.wantOutcomes(project.Applied, project.Undone, project.Works)
+				f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Works)
 			})
 		}
 	}
@@ -277,7 +278,7 @@ func TestAnUpdateMigratesFirstAndChangesAllAsOne(t *testing.T) {
 		t.Errorf("%q have started, want the migration, and then the deployments that follow the tag", f.starts)
 	}
 	f.wantJobBuild("nightly", 1)
-	f.wantOutcomes(project.Applied, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Works)
 
 	f.apply(f.leader(), migrated(followedTag, updatesOften))
 	f.rollBack("")
@@ -291,7 +292,7 @@ func TestAnUpdateWhoseMigrationFailsGoesBackToTheImageBefore(t *testing.T) {
 	f.build, f.pushes, f.broken, f.starts = 1, 1, 1, nil
 	f.after(5, 1, []int{0, 0}, update.CodeFailed, update.CodeFailed)
 	f.wantFirstStarts("migrate:1 migrate:0")
-	f.wantOutcomes(project.Applied, project.Undone, project.Works)
+	f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Works)
 
 	f.build, f.pushes = 2, 2
 	f.after(5, 2, []int{2, 2})
@@ -332,12 +333,12 @@ func TestAnUpdateEndsOnceWheneverItsMachineIsKilled(t *testing.T) {
 				if migrations := strings.Count(strings.Join(f.starts, " "), "migrate:1"); migrations > 1 {
 					t.Errorf("the migration has run %d times", migrations)
 				}
-				if broken < 0 && f.recordedOutcome(1) == project.Worked { // it goes back if the power cut has hit the migration
+				if broken < 0 && f.recordedOutcome(1) == verdict.Worked { // it goes back if the power cut has hit the migration
 					f.after(0, 1, []int{1, 1})
 					return
 				}
 				f.after(0, 1, []int{0, 0}, update.CodeFailed, update.CodeFailed)
-				f.wantOutcomes(project.Applied, project.Undone, project.Works)
+				f.wantOutcomes(verdict.Applied, verdict.Undone, verdict.Works)
 			})
 		}
 	}

@@ -1880,20 +1880,173 @@ func (x *Turn) GetEntries() [][]byte {
 	return nil
 }
 
+type JudgeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ChangeSet     string                 `protobuf:"bytes,1,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`        // may be empty
+	Objects       []*Key                 `protobuf:"bytes,2,rep,name=objects,proto3" json:"objects,omitempty"`                             // those of the change set
+	Workloads     []*Key                 `protobuf:"bytes,3,rep,name=workloads,proto3" json:"workloads,omitempty"`                         // that have to run, even if the change set leaves them alone
+	AgeMs         int64                  `protobuf:"varint,4,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`                   // without a change set: pods whose specs are older are not to blame; 0: all may be
+	IdleMs        int64                  `protobuf:"varint,5,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`                // how long the caller has seen no progress
+	LimitMs       int64                  `protobuf:"varint,6,opt,name=limit_ms,json=limitMs,proto3" json:"limit_ms,omitempty"`             // how long the rollout may make none; 0: no limit
+	NeedsImages   bool                   `protobuf:"varint,7,opt,name=needs_images,json=needsImages,proto3" json:"needs_images,omitempty"` // a missing image is a failure after three attempts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JudgeRequest) Reset() {
+	*x = JudgeRequest{}
+	mi := &file_starling_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JudgeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JudgeRequest) ProtoMessage() {}
+
+func (x *JudgeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JudgeRequest.ProtoReflect.Descriptor instead.
+func (*JudgeRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *JudgeRequest) GetChangeSet() string {
+	if x != nil {
+		return x.ChangeSet
+	}
+	return ""
+}
+
+func (x *JudgeRequest) GetObjects() []*Key {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *JudgeRequest) GetWorkloads() []*Key {
+	if x != nil {
+		return x.Workloads
+	}
+	return nil
+}
+
+func (x *JudgeRequest) GetAgeMs() int64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+func (x *JudgeRequest) GetIdleMs() int64 {
+	if x != nil {
+		return x.IdleMs
+	}
+	return 0
+}
+
+func (x *JudgeRequest) GetLimitMs() int64 {
+	if x != nil {
+		return x.LimitMs
+	}
+	return 0
+}
+
+func (x *JudgeRequest) GetNeedsImages() bool {
+	if x != nil {
+		return x.NeedsImages
+	}
+	return false
+}
+
+type JudgeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It goes on: rolling out | waiting | converting. It runs: held | works | worked. It has failed: failed | timed out | undone.
+	// It is not in force: unconfirmed | replaced | superseded.
+	State         string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	Object        *Key   `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"` // the cause, if one is known
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JudgeResponse) Reset() {
+	*x = JudgeResponse{}
+	mi := &file_starling_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JudgeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JudgeResponse) ProtoMessage() {}
+
+func (x *JudgeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JudgeResponse.ProtoReflect.Descriptor instead.
+func (*JudgeResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *JudgeResponse) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *JudgeResponse) GetObject() *Key {
+	if x != nil {
+		return x.Object
+	}
+	return nil
+}
+
+func (x *JudgeResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type FailRevisionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ChangeSet     string                 `protobuf:"bytes,1,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                // empty: write nothing, and only answer whether a failure was recorded in the last day
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                // empty: write nothing, and only answer whether a failure was recorded
 	GoBack        bool                   `protobuf:"varint,3,opt,name=go_back,json=goBack,proto3" json:"go_back,omitempty"` // undo the change set, if that is safe for the data
 	Author        string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
-	Project       string                 `protobuf:"bytes,5,opt,name=project,proto3" json:"project,omitempty"` // of the change set. With it, the call fails with the code NotInForce if a concurrent change set has won
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailRevisionRequest) Reset() {
 	*x = FailRevisionRequest{}
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2058,7 @@ func (x *FailRevisionRequest) String() string {
 func (*FailRevisionRequest) ProtoMessage() {}
 
 func (x *FailRevisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2071,7 @@ func (x *FailRevisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRevisionRequest.ProtoReflect.Descriptor instead.
 func (*FailRevisionRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{21}
+	return file_starling_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FailRevisionRequest) GetChangeSet() string {
@@ -1949,13 +2102,6 @@ func (x *FailRevisionRequest) GetAuthor() string {
 	return ""
 }
 
-func (x *FailRevisionRequest) GetProject() string {
-	if x != nil {
-		return x.Project
-	}
-	return ""
-}
-
 type FailRevisionResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Reason  string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`   // of the recorded failure; empty if there is none
@@ -1969,7 +2115,7 @@ type FailRevisionResponse struct {
 
 func (x *FailRevisionResponse) Reset() {
 	*x = FailRevisionResponse{}
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2127,7 @@ func (x *FailRevisionResponse) String() string {
 func (*FailRevisionResponse) ProtoMessage() {}
 
 func (x *FailRevisionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2140,7 @@ func (x *FailRevisionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRevisionResponse.ProtoReflect.Descriptor instead.
 func (*FailRevisionResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{22}
+	return file_starling_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FailRevisionResponse) GetReason() string {
@@ -2038,7 +2184,7 @@ type UpdateRequest struct {
 
 func (x *UpdateRequest) Reset() {
 	*x = UpdateRequest{}
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2050,7 +2196,7 @@ func (x *UpdateRequest) String() string {
 func (*UpdateRequest) ProtoMessage() {}
 
 func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2063,7 +2209,7 @@ func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{23}
+	return file_starling_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpdateRequest) GetKey() *Key {
@@ -2113,7 +2259,7 @@ type RollbackWithDataRequest struct {
 
 func (x *RollbackWithDataRequest) Reset() {
 	*x = RollbackWithDataRequest{}
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2125,7 +2271,7 @@ func (x *RollbackWithDataRequest) String() string {
 func (*RollbackWithDataRequest) ProtoMessage() {}
 
 func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2138,7 +2284,7 @@ func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackWithDataRequest.ProtoReflect.Descriptor instead.
 func (*RollbackWithDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{24}
+	return file_starling_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RollbackWithDataRequest) GetRollback() *RollbackRequest {
@@ -2170,7 +2316,7 @@ type RollbackWithDataResponse struct {
 
 func (x *RollbackWithDataResponse) Reset() {
 	*x = RollbackWithDataResponse{}
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2328,7 @@ func (x *RollbackWithDataResponse) String() string {
 func (*RollbackWithDataResponse) ProtoMessage() {}
 
 func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2341,7 @@ func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackWithDataResponse.ProtoReflect.Descriptor instead.
 func (*RollbackWithDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{25}
+	return file_starling_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RollbackWithDataResponse) GetChangeSet() string {
@@ -2266,7 +2412,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2424,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2437,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{26}
+	return file_starling_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetRequest) GetKind() string {
@@ -2363,7 +2509,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2375,7 +2521,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2388,7 +2534,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{27}
+	return file_starling_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Object) GetKey() *Key {
@@ -2485,7 +2631,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2643,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2656,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{28}
+	return file_starling_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Conflict) GetPath() string {
@@ -2537,7 +2683,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2695,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2708,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{29}
+	return file_starling_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetResponse) GetObjects() []*Object {
@@ -2604,7 +2750,7 @@ type StepStatus struct {
 
 func (x *StepStatus) Reset() {
 	*x = StepStatus{}
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2762,7 @@ func (x *StepStatus) String() string {
 func (*StepStatus) ProtoMessage() {}
 
 func (x *StepStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2775,7 @@ func (x *StepStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepStatus.ProtoReflect.Descriptor instead.
 func (*StepStatus) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{30}
+	return file_starling_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StepStatus) GetStep() string {
@@ -2766,7 +2912,7 @@ type ObjectState struct {
 
 func (x *ObjectState) Reset() {
 	*x = ObjectState{}
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2778,7 +2924,7 @@ func (x *ObjectState) String() string {
 func (*ObjectState) ProtoMessage() {}
 
 func (x *ObjectState) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2791,7 +2937,7 @@ func (x *ObjectState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectState.ProtoReflect.Descriptor instead.
 func (*ObjectState) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{31}
+	return file_starling_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ObjectState) GetObject() *Object {
@@ -2853,7 +2999,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +3011,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +3024,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{32}
+	return file_starling_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StatusRequest) GetKey() *Key {
@@ -2947,7 +3093,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3105,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2972,7 +3118,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{33}
+	return file_starling_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StatusResponse) GetObjects() []*ObjectState {
@@ -3043,7 +3189,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3055,7 +3201,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3068,7 +3214,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{34}
+	return file_starling_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Traffic) GetWindowMs() int64 {
@@ -3109,7 +3255,7 @@ type TrafficFigures struct {
 
 func (x *TrafficFigures) Reset() {
 	*x = TrafficFigures{}
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3121,7 +3267,7 @@ func (x *TrafficFigures) String() string {
 func (*TrafficFigures) ProtoMessage() {}
 
 func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3134,7 +3280,7 @@ func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrafficFigures.ProtoReflect.Descriptor instead.
 func (*TrafficFigures) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{35}
+	return file_starling_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *TrafficFigures) GetPath() string {
@@ -3202,7 +3348,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3214,7 +3360,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3227,7 +3373,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{36}
+	return file_starling_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WhyRequest) GetKey() *Key {
@@ -3247,7 +3393,7 @@ type WhyLink struct {
 
 func (x *WhyLink) Reset() {
 	*x = WhyLink{}
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3405,7 @@ func (x *WhyLink) String() string {
 func (*WhyLink) ProtoMessage() {}
 
 func (x *WhyLink) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3418,7 @@ func (x *WhyLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyLink.ProtoReflect.Descriptor instead.
 func (*WhyLink) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{37}
+	return file_starling_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WhyLink) GetStep() *StepStatus {
@@ -3308,7 +3454,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3320,7 +3466,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3333,7 +3479,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{38}
+	return file_starling_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WhyResponse) GetVerdict() string {
@@ -3424,7 +3570,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3582,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3595,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{39}
+	return file_starling_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Fault) GetSentence() string {
@@ -3481,7 +3627,7 @@ type TunnelsRequest struct {
 
 func (x *TunnelsRequest) Reset() {
 	*x = TunnelsRequest{}
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3639,7 @@ func (x *TunnelsRequest) String() string {
 func (*TunnelsRequest) ProtoMessage() {}
 
 func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3652,7 @@ func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsRequest.ProtoReflect.Descriptor instead.
 func (*TunnelsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{40}
+	return file_starling_proto_rawDescGZIP(), []int{42}
 }
 
 type TunnelsResponse struct {
@@ -3520,7 +3666,7 @@ type TunnelsResponse struct {
 
 func (x *TunnelsResponse) Reset() {
 	*x = TunnelsResponse{}
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3532,7 +3678,7 @@ func (x *TunnelsResponse) String() string {
 func (*TunnelsResponse) ProtoMessage() {}
 
 func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3545,7 +3691,7 @@ func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsResponse.ProtoReflect.Descriptor instead.
 func (*TunnelsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{41}
+	return file_starling_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TunnelsResponse) GetPort() uint32 {
@@ -3587,7 +3733,7 @@ type Tunnel struct {
 
 func (x *Tunnel) Reset() {
 	*x = Tunnel{}
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3745,7 @@ func (x *Tunnel) String() string {
 func (*Tunnel) ProtoMessage() {}
 
 func (x *Tunnel) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3758,7 @@ func (x *Tunnel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tunnel.ProtoReflect.Descriptor instead.
 func (*Tunnel) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{42}
+	return file_starling_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Tunnel) GetMachine() string {
@@ -3694,7 +3840,7 @@ type RoundTripsRequest struct {
 
 func (x *RoundTripsRequest) Reset() {
 	*x = RoundTripsRequest{}
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3852,7 @@ func (x *RoundTripsRequest) String() string {
 func (*RoundTripsRequest) ProtoMessage() {}
 
 func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3865,7 @@ func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsRequest.ProtoReflect.Descriptor instead.
 func (*RoundTripsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{43}
+	return file_starling_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RoundTripsRequest) GetMachines() []string {
@@ -3740,7 +3886,7 @@ type RoundTripsResponse struct {
 
 func (x *RoundTripsResponse) Reset() {
 	*x = RoundTripsResponse{}
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3752,7 +3898,7 @@ func (x *RoundTripsResponse) String() string {
 func (*RoundTripsResponse) ProtoMessage() {}
 
 func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3765,7 +3911,7 @@ func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsResponse.ProtoReflect.Descriptor instead.
 func (*RoundTripsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{44}
+	return file_starling_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RoundTripsResponse) GetMachines() []string {
@@ -3801,7 +3947,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +3959,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +3972,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{45}
+	return file_starling_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RoundTrip) GetFrom() string {
@@ -3872,7 +4018,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3884,7 +4030,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3897,7 +4043,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{46}
+	return file_starling_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *HistoryRequest) GetKey() *Key {
@@ -3975,7 +4121,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4133,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4146,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{47}
+	return file_starling_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *HistoryEntry) GetKey() *Key {
@@ -4134,7 +4280,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4146,7 +4292,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4159,7 +4305,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{48}
+	return file_starling_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *HistoryResponse) GetEntries() []*HistoryEntry {
@@ -4209,7 +4355,7 @@ type Revision struct {
 
 func (x *Revision) Reset() {
 	*x = Revision{}
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4221,7 +4367,7 @@ func (x *Revision) String() string {
 func (*Revision) ProtoMessage() {}
 
 func (x *Revision) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4234,7 +4380,7 @@ func (x *Revision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revision.ProtoReflect.Descriptor instead.
 func (*Revision) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{49}
+	return file_starling_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Revision) GetNumber() uint32 {
@@ -4321,7 +4467,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4333,7 +4479,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4346,7 +4492,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{50}
+	return file_starling_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *EventsRequest) GetKey() *Key {
@@ -4409,7 +4555,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4421,7 +4567,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4434,7 +4580,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{51}
+	return file_starling_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Event) GetKey() *Key {
@@ -4520,7 +4666,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +4678,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +4691,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{52}
+	return file_starling_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WatchRequest) GetKind() string {
@@ -4591,7 +4737,7 @@ type OverviewRequest struct {
 
 func (x *OverviewRequest) Reset() {
 	*x = OverviewRequest{}
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4603,7 +4749,7 @@ func (x *OverviewRequest) String() string {
 func (*OverviewRequest) ProtoMessage() {}
 
 func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4616,7 +4762,7 @@ func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
 func (*OverviewRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{53}
+	return file_starling_proto_rawDescGZIP(), []int{55}
 }
 
 type OverviewResponse struct {
@@ -4633,7 +4779,7 @@ type OverviewResponse struct {
 
 func (x *OverviewResponse) Reset() {
 	*x = OverviewResponse{}
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4645,7 +4791,7 @@ func (x *OverviewResponse) String() string {
 func (*OverviewResponse) ProtoMessage() {}
 
 func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4658,7 +4804,7 @@ func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewResponse.ProtoReflect.Descriptor instead.
 func (*OverviewResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{54}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *OverviewResponse) GetObjects() []*Summary {
@@ -4726,7 +4872,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4738,7 +4884,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4751,7 +4897,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{55}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Summary) GetObject() *Object {
@@ -4829,7 +4975,7 @@ type ForkInfo struct {
 
 func (x *ForkInfo) Reset() {
 	*x = ForkInfo{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4841,7 +4987,7 @@ func (x *ForkInfo) String() string {
 func (*ForkInfo) ProtoMessage() {}
 
 func (x *ForkInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4854,7 +5000,7 @@ func (x *ForkInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkInfo.ProtoReflect.Descriptor instead.
 func (*ForkInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ForkInfo) GetSource() string {
@@ -4893,7 +5039,7 @@ type PodGroup struct {
 
 func (x *PodGroup) Reset() {
 	*x = PodGroup{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4905,7 +5051,7 @@ func (x *PodGroup) String() string {
 func (*PodGroup) ProtoMessage() {}
 
 func (x *PodGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4918,7 +5064,7 @@ func (x *PodGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodGroup.ProtoReflect.Descriptor instead.
 func (*PodGroup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PodGroup) GetVerdict() string {
@@ -4975,7 +5121,7 @@ type GroupedPod struct {
 
 func (x *GroupedPod) Reset() {
 	*x = GroupedPod{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4987,7 +5133,7 @@ func (x *GroupedPod) String() string {
 func (*GroupedPod) ProtoMessage() {}
 
 func (x *GroupedPod) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5000,7 +5146,7 @@ func (x *GroupedPod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupedPod.ProtoReflect.Descriptor instead.
 func (*GroupedPod) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *GroupedPod) GetName() string {
@@ -5046,7 +5192,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5058,7 +5204,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5071,7 +5217,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Problem) GetId() string {
@@ -5139,7 +5285,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5151,7 +5297,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5164,7 +5310,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *LogsRequest) GetKey() *Key {
@@ -5266,7 +5412,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5278,7 +5424,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5291,7 +5437,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *LogLine) GetTimeNs() int64 {
@@ -5358,7 +5504,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5370,7 +5516,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5383,7 +5529,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -5441,7 +5587,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5453,7 +5599,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5466,7 +5612,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -5551,7 +5697,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5563,7 +5709,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5576,7 +5722,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -5617,7 +5763,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5629,7 +5775,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5642,7 +5788,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -5669,7 +5815,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5681,7 +5827,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5694,7 +5840,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -5726,7 +5872,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5738,7 +5884,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5751,7 +5897,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -5808,7 +5954,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5820,7 +5966,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5833,7 +5979,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -5872,7 +6018,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5884,7 +6030,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5897,7 +6043,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 type MachineInfo struct {
@@ -5926,7 +6072,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5938,7 +6084,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5951,7 +6097,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -6091,7 +6237,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6103,7 +6249,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6116,7 +6262,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -6152,7 +6298,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6164,7 +6310,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6177,7 +6323,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -6221,7 +6367,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6379,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6392,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -6297,7 +6443,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6309,7 +6455,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6322,7 +6468,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -6369,7 +6515,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6381,7 +6527,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6394,7 +6540,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -6414,7 +6560,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6426,7 +6572,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6439,7 +6585,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -6466,7 +6612,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6478,7 +6624,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6491,7 +6637,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -6516,7 +6662,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6528,7 +6674,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6541,7 +6687,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 type ResetQuorumResponse struct {
@@ -6553,7 +6699,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6565,7 +6711,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6578,7 +6724,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -6597,7 +6743,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6609,7 +6755,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6622,7 +6768,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -6641,7 +6787,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6653,7 +6799,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6666,7 +6812,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -6685,7 +6831,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6697,7 +6843,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6710,7 +6856,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -6729,7 +6875,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6741,7 +6887,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6754,7 +6900,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -6772,7 +6918,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6784,7 +6930,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6797,7 +6943,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 type Image struct {
@@ -6814,7 +6960,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6826,7 +6972,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6839,7 +6985,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Image) GetName() string {
@@ -6894,7 +7040,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6906,7 +7052,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6919,7 +7065,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -6945,7 +7091,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6957,7 +7103,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6970,7 +7116,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -7001,7 +7147,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7013,7 +7159,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7026,7 +7172,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -7124,7 +7270,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7136,7 +7282,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7149,7 +7295,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -7228,7 +7374,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7240,7 +7386,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7253,7 +7399,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -7301,7 +7447,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7313,7 +7459,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7326,7 +7472,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -7356,7 +7502,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7368,7 +7514,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7381,7 +7527,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -7431,7 +7577,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7443,7 +7589,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7456,7 +7602,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Series) GetName() string {
@@ -7486,7 +7632,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7498,7 +7644,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7511,7 +7657,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -7557,7 +7703,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7569,7 +7715,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7582,7 +7728,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -7652,7 +7798,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7664,7 +7810,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7677,7 +7823,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -7766,7 +7912,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7778,7 +7924,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7791,7 +7937,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -7851,7 +7997,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7863,7 +8009,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7876,7 +8022,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -7904,7 +8050,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7916,7 +8062,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7929,7 +8075,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Finding) GetWhat() string {
@@ -8048,7 +8194,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8060,7 +8206,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8073,7 +8219,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -8110,7 +8256,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8122,7 +8268,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8135,7 +8281,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -8183,7 +8329,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8195,7 +8341,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8208,7 +8354,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -8233,7 +8379,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8245,7 +8391,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8258,7 +8404,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 type DebugResponse struct {
@@ -8272,7 +8418,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8284,7 +8430,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8297,7 +8443,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -8331,7 +8477,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8343,7 +8489,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8356,7 +8502,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -8403,7 +8549,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8415,7 +8561,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8428,7 +8574,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *LoopStep) GetName() string {
@@ -8601,7 +8747,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8613,7 +8759,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8626,7 +8772,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *StepCall) GetSession() string {
@@ -8737,7 +8883,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8749,7 +8895,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8762,7 +8908,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *StepResult) GetSession() string {
@@ -8839,7 +8985,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8851,7 +8997,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8864,7 +9010,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -8889,7 +9035,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8901,7 +9047,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8914,7 +9060,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 type ExplainRequest struct {
@@ -8927,7 +9073,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8939,7 +9085,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8952,7 +9098,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -8982,7 +9128,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8994,7 +9140,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9007,7 +9153,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -9055,7 +9201,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9067,7 +9213,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9080,7 +9226,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -9109,7 +9255,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9121,7 +9267,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9134,7 +9280,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -9176,7 +9322,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9188,7 +9334,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9201,7 +9347,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Release) GetVersion() string {
@@ -9233,7 +9379,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9245,7 +9391,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9258,7 +9404,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 type HealthResponse struct {
@@ -9272,7 +9418,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9284,7 +9430,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9297,7 +9443,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -9332,7 +9478,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9344,7 +9490,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9357,7 +9503,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Check) GetFault() string {
@@ -9389,7 +9535,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9401,7 +9547,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9414,7 +9560,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 type RevealRequest struct {
@@ -9428,7 +9574,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9440,7 +9586,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9453,7 +9599,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -9486,7 +9632,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9498,7 +9644,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9511,7 +9657,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -9533,7 +9679,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9545,7 +9691,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9558,7 +9704,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -9602,7 +9748,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9614,7 +9760,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9627,7 +9773,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -9675,7 +9821,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9687,7 +9833,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9700,7 +9846,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{124}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -9726,7 +9872,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9738,7 +9884,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9751,7 +9897,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{125}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -9769,7 +9915,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9781,7 +9927,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9794,7 +9940,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{126}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 type VolumesResponse struct {
@@ -9807,7 +9953,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9819,7 +9965,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9832,7 +9978,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{127}
+	return file_starling_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -9873,7 +10019,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9885,7 +10031,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9898,7 +10044,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -10020,7 +10166,7 @@ type TakeSnapshotRequest struct {
 
 func (x *TakeSnapshotRequest) Reset() {
 	*x = TakeSnapshotRequest{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10032,7 +10178,7 @@ func (x *TakeSnapshotRequest) String() string {
 func (*TakeSnapshotRequest) ProtoMessage() {}
 
 func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10045,7 +10191,7 @@ func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*TakeSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *TakeSnapshotRequest) GetKey() *Key {
@@ -10105,7 +10251,7 @@ type ForkRequest struct {
 
 func (x *ForkRequest) Reset() {
 	*x = ForkRequest{}
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10117,7 +10263,7 @@ func (x *ForkRequest) String() string {
 func (*ForkRequest) ProtoMessage() {}
 
 func (x *ForkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10130,7 +10276,7 @@ func (x *ForkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkRequest.ProtoReflect.Descriptor instead.
 func (*ForkRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{130}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ForkRequest) GetSource() string {
@@ -10239,7 +10385,7 @@ type ForkResponse struct {
 
 func (x *ForkResponse) Reset() {
 	*x = ForkResponse{}
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10251,7 +10397,7 @@ func (x *ForkResponse) String() string {
 func (*ForkResponse) ProtoMessage() {}
 
 func (x *ForkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10264,7 +10410,7 @@ func (x *ForkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkResponse.ProtoReflect.Descriptor instead.
 func (*ForkResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{131}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ForkResponse) GetExisted() bool {
@@ -10335,7 +10481,7 @@ type VolumeSnapshot struct {
 
 func (x *VolumeSnapshot) Reset() {
 	*x = VolumeSnapshot{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10347,7 +10493,7 @@ func (x *VolumeSnapshot) String() string {
 func (*VolumeSnapshot) ProtoMessage() {}
 
 func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10360,7 +10506,7 @@ func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
 func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *VolumeSnapshot) GetKey() *Key {
@@ -10446,7 +10592,7 @@ type DiscardDataRequest struct {
 
 func (x *DiscardDataRequest) Reset() {
 	*x = DiscardDataRequest{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10458,7 +10604,7 @@ func (x *DiscardDataRequest) String() string {
 func (*DiscardDataRequest) ProtoMessage() {}
 
 func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10471,7 +10617,7 @@ func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataRequest.ProtoReflect.Descriptor instead.
 func (*DiscardDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *DiscardDataRequest) GetKey() *Key {
@@ -10517,7 +10663,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10529,7 +10675,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10542,7 +10688,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 type DuplicateDataRequest struct {
@@ -10557,7 +10703,7 @@ type DuplicateDataRequest struct {
 
 func (x *DuplicateDataRequest) Reset() {
 	*x = DuplicateDataRequest{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10569,7 +10715,7 @@ func (x *DuplicateDataRequest) String() string {
 func (*DuplicateDataRequest) ProtoMessage() {}
 
 func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10582,7 +10728,7 @@ func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateDataRequest.ProtoReflect.Descriptor instead.
 func (*DuplicateDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *DuplicateDataRequest) GetKey() *Key {
@@ -10622,7 +10768,7 @@ type DuplicateDataResponse struct {
 
 func (x *DuplicateDataResponse) Reset() {
 	*x = DuplicateDataResponse{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10634,7 +10780,7 @@ func (x *DuplicateDataResponse) String() string {
 func (*DuplicateDataResponse) ProtoMessage() {}
 
 func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10647,7 +10793,7 @@ func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateDataResponse.ProtoReflect.Descriptor instead.
 func (*DuplicateDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DuplicateDataResponse) GetName() string {
@@ -10670,7 +10816,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10682,7 +10828,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10695,7 +10841,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10743,7 +10889,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10755,7 +10901,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10768,7 +10914,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -10796,7 +10942,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10808,7 +10954,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10821,7 +10967,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -10855,7 +11001,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10867,7 +11013,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10880,7 +11026,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *UserRole) GetRole() string {
@@ -10908,7 +11054,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10920,7 +11066,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10933,7 +11079,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -10976,7 +11122,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10988,7 +11134,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11001,7 +11147,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -11094,7 +11240,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11106,7 +11252,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11119,7 +11265,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -11175,7 +11321,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11187,7 +11333,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11200,7 +11346,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *UserInfo) GetName() string {
@@ -11281,7 +11427,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11293,7 +11439,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11306,7 +11452,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 type UsersResponse struct {
@@ -11320,7 +11466,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11332,7 +11478,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11345,7 +11491,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -11383,7 +11529,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11395,7 +11541,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11408,7 +11554,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11457,7 +11603,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11469,7 +11615,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11482,7 +11628,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{148}
+	return file_starling_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11515,7 +11661,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11527,7 +11673,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11540,7 +11686,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{149}
+	return file_starling_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11558,7 +11704,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11570,7 +11716,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11583,7 +11729,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{150}
+	return file_starling_proto_rawDescGZIP(), []int{152}
 }
 
 type AwaitMaintenanceRequest struct {
@@ -11598,7 +11744,7 @@ type AwaitMaintenanceRequest struct {
 
 func (x *AwaitMaintenanceRequest) Reset() {
 	*x = AwaitMaintenanceRequest{}
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11610,7 +11756,7 @@ func (x *AwaitMaintenanceRequest) String() string {
 func (*AwaitMaintenanceRequest) ProtoMessage() {}
 
 func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11623,7 +11769,7 @@ func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceRequest.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{151}
+	return file_starling_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *AwaitMaintenanceRequest) GetKey() *Key {
@@ -11667,7 +11813,7 @@ type AwaitMaintenanceResponse struct {
 
 func (x *AwaitMaintenanceResponse) Reset() {
 	*x = AwaitMaintenanceResponse{}
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11679,7 +11825,7 @@ func (x *AwaitMaintenanceResponse) String() string {
 func (*AwaitMaintenanceResponse) ProtoMessage() {}
 
 func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11692,7 +11838,7 @@ func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceResponse.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{152}
+	return file_starling_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *AwaitMaintenanceResponse) GetReplaced() bool {
@@ -11733,7 +11879,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11745,7 +11891,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11758,7 +11904,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{153}
+	return file_starling_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11783,7 +11929,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11795,7 +11941,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11808,7 +11954,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{154}
+	return file_starling_proto_rawDescGZIP(), []int{156}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -11980,14 +12126,26 @@ const file_starling_proto_rawDesc = "" +
 	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\":\n" +
 	"\x04Turn\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x18\n" +
-	"\aentries\x18\x02 \x03(\fR\aentries\"\x97\x01\n" +
+	"\aentries\x18\x02 \x03(\fR\aentries\"\xf7\x01\n" +
+	"\fJudgeRequest\x12\x1d\n" +
+	"\n" +
+	"change_set\x18\x01 \x01(\tR\tchangeSet\x12*\n" +
+	"\aobjects\x18\x02 \x03(\v2\x10.starling.v1.KeyR\aobjects\x12.\n" +
+	"\tworkloads\x18\x03 \x03(\v2\x10.starling.v1.KeyR\tworkloads\x12\x15\n" +
+	"\x06age_ms\x18\x04 \x01(\x03R\x05ageMs\x12\x17\n" +
+	"\aidle_ms\x18\x05 \x01(\x03R\x06idleMs\x12\x19\n" +
+	"\blimit_ms\x18\x06 \x01(\x03R\alimitMs\x12!\n" +
+	"\fneeds_images\x18\a \x01(\bR\vneedsImages\"g\n" +
+	"\rJudgeResponse\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12(\n" +
+	"\x06object\x18\x02 \x01(\v2\x10.starling.v1.KeyR\x06object\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"}\n" +
 	"\x13FailRevisionRequest\x12\x1d\n" +
 	"\n" +
 	"change_set\x18\x01 \x01(\tR\tchangeSet\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x17\n" +
 	"\ago_back\x18\x03 \x01(\bR\x06goBack\x12\x16\n" +
-	"\x06author\x18\x04 \x01(\tR\x06author\x12\x18\n" +
-	"\aproject\x18\x05 \x01(\tR\aproject\"\x94\x01\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\"\x94\x01\n" +
 	"\x14FailRevisionResponse\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06undone\x18\x02 \x01(\bR\x06undone\x124\n" +
@@ -12879,13 +13037,14 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\x85#\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\xc5#\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
 	"\bPlanLoss\x12\x1c.starling.v1.PlanLossRequest\x1a\x1d.starling.v1.PlanLossResponse\x12D\n" +
 	"\bRollback\x12\x1c.starling.v1.RollbackRequest\x1a\x1a.starling.v1.ApplyResponse\x12_\n" +
-	"\x10RollbackWithData\x12$.starling.v1.RollbackWithDataRequest\x1a%.starling.v1.RollbackWithDataResponse\x12S\n" +
+	"\x10RollbackWithData\x12$.starling.v1.RollbackWithDataRequest\x1a%.starling.v1.RollbackWithDataResponse\x12>\n" +
+	"\x05Judge\x12\x19.starling.v1.JudgeRequest\x1a\x1a.starling.v1.JudgeResponse\x12S\n" +
 	"\fFailRevision\x12 .starling.v1.FailRevisionRequest\x1a!.starling.v1.FailRevisionResponse\x12@\n" +
 	"\x06Update\x12\x1a.starling.v1.UpdateRequest\x1a\x1a.starling.v1.ApplyResponse\x128\n" +
 	"\x03Get\x12\x17.starling.v1.GetRequest\x1a\x18.starling.v1.GetResponse\x12A\n" +
@@ -12962,7 +13121,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 172)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 174)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -12987,175 +13146,177 @@ var file_starling_proto_goTypes = []any{
 	(*LossStatement)(nil),            // 20: starling.v1.LossStatement
 	(*RollbackRequest)(nil),          // 21: starling.v1.RollbackRequest
 	(*Turn)(nil),                     // 22: starling.v1.Turn
-	(*FailRevisionRequest)(nil),      // 23: starling.v1.FailRevisionRequest
-	(*FailRevisionResponse)(nil),     // 24: starling.v1.FailRevisionResponse
-	(*UpdateRequest)(nil),            // 25: starling.v1.UpdateRequest
-	(*RollbackWithDataRequest)(nil),  // 26: starling.v1.RollbackWithDataRequest
-	(*RollbackWithDataResponse)(nil), // 27: starling.v1.RollbackWithDataResponse
-	(*GetRequest)(nil),               // 28: starling.v1.GetRequest
-	(*Object)(nil),                   // 29: starling.v1.Object
-	(*Conflict)(nil),                 // 30: starling.v1.Conflict
-	(*GetResponse)(nil),              // 31: starling.v1.GetResponse
-	(*StepStatus)(nil),               // 32: starling.v1.StepStatus
-	(*ObjectState)(nil),              // 33: starling.v1.ObjectState
-	(*StatusRequest)(nil),            // 34: starling.v1.StatusRequest
-	(*StatusResponse)(nil),           // 35: starling.v1.StatusResponse
-	(*Traffic)(nil),                  // 36: starling.v1.Traffic
-	(*TrafficFigures)(nil),           // 37: starling.v1.TrafficFigures
-	(*WhyRequest)(nil),               // 38: starling.v1.WhyRequest
-	(*WhyLink)(nil),                  // 39: starling.v1.WhyLink
-	(*WhyResponse)(nil),              // 40: starling.v1.WhyResponse
-	(*Fault)(nil),                    // 41: starling.v1.Fault
-	(*TunnelsRequest)(nil),           // 42: starling.v1.TunnelsRequest
-	(*TunnelsResponse)(nil),          // 43: starling.v1.TunnelsResponse
-	(*Tunnel)(nil),                   // 44: starling.v1.Tunnel
-	(*RoundTripsRequest)(nil),        // 45: starling.v1.RoundTripsRequest
-	(*RoundTripsResponse)(nil),       // 46: starling.v1.RoundTripsResponse
-	(*RoundTrip)(nil),                // 47: starling.v1.RoundTrip
-	(*HistoryRequest)(nil),           // 48: starling.v1.HistoryRequest
-	(*HistoryEntry)(nil),             // 49: starling.v1.HistoryEntry
-	(*HistoryResponse)(nil),          // 50: starling.v1.HistoryResponse
-	(*Revision)(nil),                 // 51: starling.v1.Revision
-	(*EventsRequest)(nil),            // 52: starling.v1.EventsRequest
-	(*Event)(nil),                    // 53: starling.v1.Event
-	(*WatchRequest)(nil),             // 54: starling.v1.WatchRequest
-	(*OverviewRequest)(nil),          // 55: starling.v1.OverviewRequest
-	(*OverviewResponse)(nil),         // 56: starling.v1.OverviewResponse
-	(*Summary)(nil),                  // 57: starling.v1.Summary
-	(*ForkInfo)(nil),                 // 58: starling.v1.ForkInfo
-	(*PodGroup)(nil),                 // 59: starling.v1.PodGroup
-	(*GroupedPod)(nil),               // 60: starling.v1.GroupedPod
-	(*Problem)(nil),                  // 61: starling.v1.Problem
-	(*LogsRequest)(nil),              // 62: starling.v1.LogsRequest
-	(*LogLine)(nil),                  // 63: starling.v1.LogLine
-	(*ExecInput)(nil),                // 64: starling.v1.ExecInput
-	(*ExecStart)(nil),                // 65: starling.v1.ExecStart
-	(*CopyStart)(nil),                // 66: starling.v1.CopyStart
-	(*CopyData)(nil),                 // 67: starling.v1.CopyData
-	(*TerminalSize)(nil),             // 68: starling.v1.TerminalSize
-	(*ExecOutput)(nil),               // 69: starling.v1.ExecOutput
-	(*ForwardData)(nil),              // 70: starling.v1.ForwardData
-	(*MachinesRequest)(nil),          // 71: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),              // 72: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),         // 73: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),            // 74: starling.v1.InviteRequest
-	(*InviteResponse)(nil),           // 75: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),     // 76: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil),    // 77: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),     // 78: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil),    // 79: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),       // 80: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),      // 81: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                    // 82: starling.v1.Chunk
-	(*ExportImageRequest)(nil),       // 83: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),               // 84: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),      // 85: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),            // 86: starling.v1.ImagesRequest
-	(*Image)(nil),                    // 87: starling.v1.Image
-	(*ImagesResponse)(nil),           // 88: starling.v1.ImagesResponse
-	(*TopRequest)(nil),               // 89: starling.v1.TopRequest
-	(*ContainerUsage)(nil),           // 90: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),             // 91: starling.v1.MachineUsage
-	(*TopResponse)(nil),              // 92: starling.v1.TopResponse
-	(*SeriesRequest)(nil),            // 93: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),           // 94: starling.v1.SeriesResponse
-	(*Series)(nil),                   // 95: starling.v1.Series
-	(*HistoryQuery)(nil),             // 96: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),           // 97: starling.v1.MeasureRequest
-	(*Measurements)(nil),             // 98: starling.v1.Measurements
-	(*RequestCounts)(nil),            // 99: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),            // 100: starling.v1.DoctorRequest
-	(*Finding)(nil),                  // 101: starling.v1.Finding
-	(*ObserveRequest)(nil),           // 102: starling.v1.ObserveRequest
-	(*Observations)(nil),             // 103: starling.v1.Observations
-	(*DoctorResponse)(nil),           // 104: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),             // 105: starling.v1.DebugRequest
-	(*DebugResponse)(nil),            // 106: starling.v1.DebugResponse
-	(*AttachRequest)(nil),            // 107: starling.v1.AttachRequest
-	(*LoopStep)(nil),                 // 108: starling.v1.LoopStep
-	(*StepCall)(nil),                 // 109: starling.v1.StepCall
-	(*StepResult)(nil),               // 110: starling.v1.StepResult
-	(*ChildSpec)(nil),                // 111: starling.v1.ChildSpec
-	(*FinishResponse)(nil),           // 112: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),           // 113: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),          // 114: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),            // 115: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),           // 116: starling.v1.VerifyResponse
-	(*Release)(nil),                  // 117: starling.v1.Release
-	(*HealthRequest)(nil),            // 118: starling.v1.HealthRequest
-	(*HealthResponse)(nil),           // 119: starling.v1.HealthResponse
-	(*Check)(nil),                    // 120: starling.v1.Check
-	(*BackupRequest)(nil),            // 121: starling.v1.BackupRequest
-	(*RevealRequest)(nil),            // 122: starling.v1.RevealRequest
-	(*RevealResponse)(nil),           // 123: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),       // 124: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),      // 125: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),      // 126: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),     // 127: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),           // 128: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),          // 129: starling.v1.VolumesResponse
-	(*VolumeData)(nil),               // 130: starling.v1.VolumeData
-	(*TakeSnapshotRequest)(nil),      // 131: starling.v1.TakeSnapshotRequest
-	(*ForkRequest)(nil),              // 132: starling.v1.ForkRequest
-	(*ForkResponse)(nil),             // 133: starling.v1.ForkResponse
-	(*VolumeSnapshot)(nil),           // 134: starling.v1.VolumeSnapshot
-	(*DiscardDataRequest)(nil),       // 135: starling.v1.DiscardDataRequest
-	(*DiscardDataResponse)(nil),      // 136: starling.v1.DiscardDataResponse
-	(*DuplicateDataRequest)(nil),     // 137: starling.v1.DuplicateDataRequest
-	(*DuplicateDataResponse)(nil),    // 138: starling.v1.DuplicateDataResponse
-	(*BackupsRequest)(nil),           // 139: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 140: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 141: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 142: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 143: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 144: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 145: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 146: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 147: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 148: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 149: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 150: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 151: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 152: starling.v1.AwaitRequestsResponse
-	(*AwaitMaintenanceRequest)(nil),  // 153: starling.v1.AwaitMaintenanceRequest
-	(*AwaitMaintenanceResponse)(nil), // 154: starling.v1.AwaitMaintenanceResponse
-	(*WakePodRequest)(nil),           // 155: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 156: starling.v1.WakePodResponse
-	nil,                              // 157: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 158: starling.v1.Edit.FieldsEntry
-	nil,                              // 159: starling.v1.Object.FieldsEntry
-	nil,                              // 160: starling.v1.Object.StatusEntry
-	nil,                              // 161: starling.v1.Traffic.MissingEntry
-	nil,                              // 162: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 163: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 164: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 165: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 166: starling.v1.Finding.FiguresEntry
-	nil,                              // 167: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 168: starling.v1.StepCall.FieldsEntry
-	nil,                              // 169: starling.v1.StepCall.PreviousEntry
-	nil,                              // 170: starling.v1.StepResult.OutputsEntry
-	nil,                              // 171: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 172: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 173: starling.v1.ForkResponse.SettingsEntry
+	(*JudgeRequest)(nil),             // 23: starling.v1.JudgeRequest
+	(*JudgeResponse)(nil),            // 24: starling.v1.JudgeResponse
+	(*FailRevisionRequest)(nil),      // 25: starling.v1.FailRevisionRequest
+	(*FailRevisionResponse)(nil),     // 26: starling.v1.FailRevisionResponse
+	(*UpdateRequest)(nil),            // 27: starling.v1.UpdateRequest
+	(*RollbackWithDataRequest)(nil),  // 28: starling.v1.RollbackWithDataRequest
+	(*RollbackWithDataResponse)(nil), // 29: starling.v1.RollbackWithDataResponse
+	(*GetRequest)(nil),               // 30: starling.v1.GetRequest
+	(*Object)(nil),                   // 31: starling.v1.Object
+	(*Conflict)(nil),                 // 32: starling.v1.Conflict
+	(*GetResponse)(nil),              // 33: starling.v1.GetResponse
+	(*StepStatus)(nil),               // 34: starling.v1.StepStatus
+	(*ObjectState)(nil),              // 35: starling.v1.ObjectState
+	(*StatusRequest)(nil),            // 36: starling.v1.StatusRequest
+	(*StatusResponse)(nil),           // 37: starling.v1.StatusResponse
+	(*Traffic)(nil),                  // 38: starling.v1.Traffic
+	(*TrafficFigures)(nil),           // 39: starling.v1.TrafficFigures
+	(*WhyRequest)(nil),               // 40: starling.v1.WhyRequest
+	(*WhyLink)(nil),                  // 41: starling.v1.WhyLink
+	(*WhyResponse)(nil),              // 42: starling.v1.WhyResponse
+	(*Fault)(nil),                    // 43: starling.v1.Fault
+	(*TunnelsRequest)(nil),           // 44: starling.v1.TunnelsRequest
+	(*TunnelsResponse)(nil),          // 45: starling.v1.TunnelsResponse
+	(*Tunnel)(nil),                   // 46: starling.v1.Tunnel
+	(*RoundTripsRequest)(nil),        // 47: starling.v1.RoundTripsRequest
+	(*RoundTripsResponse)(nil),       // 48: starling.v1.RoundTripsResponse
+	(*RoundTrip)(nil),                // 49: starling.v1.RoundTrip
+	(*HistoryRequest)(nil),           // 50: starling.v1.HistoryRequest
+	(*HistoryEntry)(nil),             // 51: starling.v1.HistoryEntry
+	(*HistoryResponse)(nil),          // 52: starling.v1.HistoryResponse
+	(*Revision)(nil),                 // 53: starling.v1.Revision
+	(*EventsRequest)(nil),            // 54: starling.v1.EventsRequest
+	(*Event)(nil),                    // 55: starling.v1.Event
+	(*WatchRequest)(nil),             // 56: starling.v1.WatchRequest
+	(*OverviewRequest)(nil),          // 57: starling.v1.OverviewRequest
+	(*OverviewResponse)(nil),         // 58: starling.v1.OverviewResponse
+	(*Summary)(nil),                  // 59: starling.v1.Summary
+	(*ForkInfo)(nil),                 // 60: starling.v1.ForkInfo
+	(*PodGroup)(nil),                 // 61: starling.v1.PodGroup
+	(*GroupedPod)(nil),               // 62: starling.v1.GroupedPod
+	(*Problem)(nil),                  // 63: starling.v1.Problem
+	(*LogsRequest)(nil),              // 64: starling.v1.LogsRequest
+	(*LogLine)(nil),                  // 65: starling.v1.LogLine
+	(*ExecInput)(nil),                // 66: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 67: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 68: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 69: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 70: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 71: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 72: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 73: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 74: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 75: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 76: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 77: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 78: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 79: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 80: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 81: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 82: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 83: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 84: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 85: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 86: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 87: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 88: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 89: starling.v1.Image
+	(*ImagesResponse)(nil),           // 90: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 91: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 92: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 93: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 94: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 95: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 96: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 97: starling.v1.Series
+	(*HistoryQuery)(nil),             // 98: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 99: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 100: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 101: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 102: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 103: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 104: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 105: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 106: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 107: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 108: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 109: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 110: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 111: starling.v1.StepCall
+	(*StepResult)(nil),               // 112: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 113: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 114: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 115: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 116: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 117: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 118: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 119: starling.v1.Release
+	(*HealthRequest)(nil),            // 120: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 121: starling.v1.HealthResponse
+	(*Check)(nil),                    // 122: starling.v1.Check
+	(*BackupRequest)(nil),            // 123: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 124: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 125: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 126: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 127: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 128: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 129: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 130: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 131: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 132: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 133: starling.v1.TakeSnapshotRequest
+	(*ForkRequest)(nil),              // 134: starling.v1.ForkRequest
+	(*ForkResponse)(nil),             // 135: starling.v1.ForkResponse
+	(*VolumeSnapshot)(nil),           // 136: starling.v1.VolumeSnapshot
+	(*DiscardDataRequest)(nil),       // 137: starling.v1.DiscardDataRequest
+	(*DiscardDataResponse)(nil),      // 138: starling.v1.DiscardDataResponse
+	(*DuplicateDataRequest)(nil),     // 139: starling.v1.DuplicateDataRequest
+	(*DuplicateDataResponse)(nil),    // 140: starling.v1.DuplicateDataResponse
+	(*BackupsRequest)(nil),           // 141: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 142: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 143: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 144: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 145: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 146: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 147: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 148: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 149: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 150: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 151: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 152: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 153: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 154: starling.v1.AwaitRequestsResponse
+	(*AwaitMaintenanceRequest)(nil),  // 155: starling.v1.AwaitMaintenanceRequest
+	(*AwaitMaintenanceResponse)(nil), // 156: starling.v1.AwaitMaintenanceResponse
+	(*WakePodRequest)(nil),           // 157: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 158: starling.v1.WakePodResponse
+	nil,                              // 159: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 160: starling.v1.Edit.FieldsEntry
+	nil,                              // 161: starling.v1.Object.FieldsEntry
+	nil,                              // 162: starling.v1.Object.StatusEntry
+	nil,                              // 163: starling.v1.Traffic.MissingEntry
+	nil,                              // 164: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 165: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 166: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 167: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 168: starling.v1.Finding.FiguresEntry
+	nil,                              // 169: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 170: starling.v1.StepCall.FieldsEntry
+	nil,                              // 171: starling.v1.StepCall.PreviousEntry
+	nil,                              // 172: starling.v1.StepResult.OutputsEntry
+	nil,                              // 173: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 174: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 175: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	157, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	159, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	158, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	160, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
 	7,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
 	3,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	134, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	136, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
 	10,  // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
 	9,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
 	11,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
 	3,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	134, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	136, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
 	14,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
 	15,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
@@ -13166,278 +13327,283 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
 	2,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	2,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
-	8,   // 26: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 27: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
-	21,  // 28: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	134, // 29: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
-	7,   // 30: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
-	2,   // 31: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
-	8,   // 32: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 33: starling.v1.Object.key:type_name -> starling.v1.Key
-	159, // 34: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	160, // 35: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	30,  // 36: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	29,  // 37: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
-	3,   // 38: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	29,  // 39: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	32,  // 40: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	101, // 41: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
-	2,   // 42: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	33,  // 43: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
-	3,   // 44: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	36,  // 45: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	61,  // 46: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
-	57,  // 47: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
-	37,  // 48: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	161, // 49: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
-	2,   // 50: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	32,  // 51: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	39,  // 52: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	3,   // 53: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	41,  // 54: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	101, // 55: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	101, // 56: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	44,  // 57: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	47,  // 58: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
-	3,   // 59: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
-	2,   // 60: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	2,   // 61: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	10,  // 62: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	2,   // 63: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
-	49,  // 64: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	3,   // 65: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	51,  // 66: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
-	49,  // 67: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
-	2,   // 68: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	2,   // 69: starling.v1.Event.key:type_name -> starling.v1.Key
-	57,  // 70: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	61,  // 71: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	72,  // 72: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
-	3,   // 73: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	29,  // 74: starling.v1.Summary.object:type_name -> starling.v1.Object
-	59,  // 75: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	58,  // 76: starling.v1.Summary.fork:type_name -> starling.v1.ForkInfo
-	60,  // 77: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	101, // 78: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	61,  // 79: starling.v1.Problem.effects:type_name -> starling.v1.Problem
-	2,   // 80: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	162, // 81: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	65,  // 82: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	68,  // 83: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	2,   // 84: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	68,  // 85: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	2,   // 86: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	66,  // 87: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	2,   // 88: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
-	2,   // 89: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	163, // 90: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	72,  // 91: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	3,   // 92: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	3,   // 93: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	3,   // 94: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	3,   // 95: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	87,  // 96: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	3,   // 97: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	2,   // 98: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	90,  // 99: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	3,   // 100: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	130, // 101: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	91,  // 102: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	2,   // 103: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	95,  // 104: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	164, // 105: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	3,   // 106: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	2,   // 107: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	2,   // 108: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	2,   // 109: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	165, // 110: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	96,  // 111: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	99,  // 112: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	90,  // 113: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	63,  // 114: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	95,  // 115: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	2,   // 116: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	2,   // 117: starling.v1.Finding.object:type_name -> starling.v1.Key
-	166, // 118: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	103, // 119: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	2,   // 120: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	101, // 121: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	101, // 122: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	3,   // 123: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	167, // 124: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	3,   // 125: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	108, // 126: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	2,   // 127: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	168, // 128: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	169, // 129: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	170, // 130: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	111, // 131: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	171, // 132: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	3,   // 133: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	3,   // 134: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	172, // 135: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	2,   // 136: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	2,   // 137: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	3,   // 138: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	2,   // 139: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	130, // 140: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	3,   // 141: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	2,   // 142: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	2,   // 143: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 144: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
-	2,   // 145: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
-	134, // 146: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	173, // 147: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
-	8,   // 148: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 149: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	2,   // 150: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
-	2,   // 151: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
-	2,   // 152: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 153: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	141, // 154: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	142, // 155: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	142, // 156: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	146, // 157: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 158: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	142, // 159: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	146, // 160: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 161: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 162: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	2,   // 163: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
-	120, // 164: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 165: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 166: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 167: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 168: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	26,  // 169: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 170: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	25,  // 171: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	28,  // 172: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	34,  // 173: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	38,  // 174: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	48,  // 175: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	52,  // 176: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	54,  // 177: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	55,  // 178: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	62,  // 179: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	64,  // 180: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	64,  // 181: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	67,  // 182: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	70,  // 183: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	71,  // 184: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	74,  // 185: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	76,  // 186: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	78,  // 187: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	80,  // 188: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	143, // 189: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	144, // 190: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	147, // 191: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	149, // 192: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	82,  // 193: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	86,  // 194: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	83,  // 195: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	85,  // 196: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	89,  // 197: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	93,  // 198: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	97,  // 199: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	42,  // 200: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	45,  // 201: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	100, // 202: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	22,  // 203: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
-	102, // 204: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	151, // 205: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	153, // 206: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
-	155, // 207: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 208: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	115, // 209: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	113, // 210: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	107, // 211: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	110, // 212: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	82,  // 213: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	117, // 214: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	118, // 215: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	121, // 216: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	122, // 217: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	124, // 218: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	126, // 219: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	128, // 220: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	82,  // 221: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	82,  // 222: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	139, // 223: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	135, // 224: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	137, // 225: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	131, // 226: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	132, // 227: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	105, // 228: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 229: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 230: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 231: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 232: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	27,  // 233: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	24,  // 234: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 235: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	31,  // 236: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	35,  // 237: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	40,  // 238: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	50,  // 239: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	53,  // 240: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	33,  // 241: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	56,  // 242: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	63,  // 243: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	69,  // 244: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	69,  // 245: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	67,  // 246: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	70,  // 247: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	73,  // 248: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	75,  // 249: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	77,  // 250: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	79,  // 251: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	81,  // 252: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	145, // 253: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	145, // 254: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	148, // 255: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	150, // 256: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	88,  // 257: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	88,  // 258: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	84,  // 259: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	88,  // 260: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	92,  // 261: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	94,  // 262: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	98,  // 263: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	43,  // 264: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	46,  // 265: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	104, // 266: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	22,  // 267: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
-	103, // 268: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	152, // 269: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	154, // 270: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
-	156, // 271: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 272: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	116, // 273: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	114, // 274: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	109, // 275: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	112, // 276: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	117, // 277: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	82,  // 278: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	119, // 279: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	82,  // 280: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	123, // 281: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	125, // 282: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	127, // 283: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	129, // 284: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	82,  // 285: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	82,  // 286: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	140, // 287: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	136, // 288: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	138, // 289: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	134, // 290: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	133, // 291: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	106, // 292: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	229, // [229:293] is the sub-list for method output_type
-	165, // [165:229] is the sub-list for method input_type
-	165, // [165:165] is the sub-list for extension type_name
-	165, // [165:165] is the sub-list for extension extendee
-	0,   // [0:165] is the sub-list for field type_name
+	2,   // 26: starling.v1.JudgeRequest.objects:type_name -> starling.v1.Key
+	2,   // 27: starling.v1.JudgeRequest.workloads:type_name -> starling.v1.Key
+	2,   // 28: starling.v1.JudgeResponse.object:type_name -> starling.v1.Key
+	8,   // 29: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 30: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
+	21,  // 31: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
+	136, // 32: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	7,   // 33: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
+	2,   // 34: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
+	8,   // 35: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 36: starling.v1.Object.key:type_name -> starling.v1.Key
+	161, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	162, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	32,  // 39: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	31,  // 40: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	3,   // 41: starling.v1.GetResponse.view:type_name -> starling.v1.View
+	31,  // 42: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	34,  // 43: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	103, // 44: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	2,   // 45: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
+	35,  // 46: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	3,   // 47: starling.v1.StatusResponse.view:type_name -> starling.v1.View
+	38,  // 48: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
+	63,  // 49: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	59,  // 50: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
+	39,  // 51: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	163, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	2,   // 53: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	34,  // 54: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	41,  // 55: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	3,   // 56: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	43,  // 57: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	103, // 58: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	103, // 59: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	46,  // 60: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	49,  // 61: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	3,   // 62: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
+	2,   // 63: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	2,   // 64: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	10,  // 65: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	2,   // 66: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
+	51,  // 67: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	3,   // 68: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	53,  // 69: starling.v1.HistoryResponse.revisions:type_name -> starling.v1.Revision
+	51,  // 70: starling.v1.Revision.changes:type_name -> starling.v1.HistoryEntry
+	2,   // 71: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	2,   // 72: starling.v1.Event.key:type_name -> starling.v1.Key
+	59,  // 73: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	63,  // 74: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	74,  // 75: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 76: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	31,  // 77: starling.v1.Summary.object:type_name -> starling.v1.Object
+	61,  // 78: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	60,  // 79: starling.v1.Summary.fork:type_name -> starling.v1.ForkInfo
+	62,  // 80: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	103, // 81: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	63,  // 82: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	2,   // 83: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	164, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	67,  // 85: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	70,  // 86: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	2,   // 87: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	70,  // 88: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	2,   // 89: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	68,  // 90: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	2,   // 91: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	2,   // 92: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	165, // 93: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	74,  // 94: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 95: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	3,   // 96: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	3,   // 97: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	3,   // 98: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	89,  // 99: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	3,   // 100: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	2,   // 101: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	92,  // 102: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	3,   // 103: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	132, // 104: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	93,  // 105: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	2,   // 106: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	97,  // 107: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	166, // 108: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	3,   // 109: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	2,   // 110: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	2,   // 111: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	2,   // 112: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	167, // 113: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	98,  // 114: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	101, // 115: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	92,  // 116: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	65,  // 117: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	97,  // 118: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	2,   // 119: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	2,   // 120: starling.v1.Finding.object:type_name -> starling.v1.Key
+	168, // 121: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	105, // 122: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	2,   // 123: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	103, // 124: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	103, // 125: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	3,   // 126: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	169, // 127: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	3,   // 128: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	110, // 129: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	2,   // 130: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	170, // 131: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	171, // 132: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	172, // 133: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	113, // 134: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	173, // 135: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	3,   // 136: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	3,   // 137: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	174, // 138: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	2,   // 139: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	2,   // 140: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	3,   // 141: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	2,   // 142: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	132, // 143: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	3,   // 144: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	2,   // 145: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	2,   // 146: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 147: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
+	2,   // 148: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
+	136, // 149: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	175, // 150: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	8,   // 151: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 152: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	2,   // 153: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
+	2,   // 154: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
+	2,   // 155: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 156: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	143, // 157: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	144, // 158: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	144, // 159: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	148, // 160: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 161: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	144, // 162: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	148, // 163: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 164: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 165: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	2,   // 166: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
+	122, // 167: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 168: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 169: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 170: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 171: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	28,  // 172: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 173: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
+	25,  // 174: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	27,  // 175: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	30,  // 176: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	36,  // 177: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	40,  // 178: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	50,  // 179: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	54,  // 180: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	56,  // 181: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	57,  // 182: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	64,  // 183: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	66,  // 184: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	66,  // 185: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	69,  // 186: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	72,  // 187: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	73,  // 188: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	76,  // 189: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	78,  // 190: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	80,  // 191: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	82,  // 192: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	145, // 193: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	146, // 194: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	149, // 195: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	151, // 196: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	84,  // 197: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	88,  // 198: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	85,  // 199: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	87,  // 200: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	91,  // 201: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	95,  // 202: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	99,  // 203: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	44,  // 204: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	47,  // 205: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	102, // 206: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	22,  // 207: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
+	104, // 208: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	153, // 209: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	155, // 210: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	157, // 211: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 212: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	117, // 213: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	115, // 214: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	109, // 215: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	112, // 216: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	84,  // 217: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	119, // 218: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	120, // 219: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	123, // 220: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	124, // 221: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	126, // 222: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	128, // 223: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	130, // 224: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	84,  // 225: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	84,  // 226: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	141, // 227: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	137, // 228: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	139, // 229: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	133, // 230: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	134, // 231: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	107, // 232: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 233: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 234: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 235: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 236: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	29,  // 237: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	24,  // 238: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
+	26,  // 239: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 240: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	33,  // 241: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	37,  // 242: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	42,  // 243: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	52,  // 244: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	55,  // 245: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	35,  // 246: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	58,  // 247: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	65,  // 248: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	71,  // 249: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	71,  // 250: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	69,  // 251: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	72,  // 252: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	75,  // 253: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	77,  // 254: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	79,  // 255: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	81,  // 256: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	83,  // 257: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	147, // 258: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	147, // 259: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	150, // 260: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	152, // 261: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	90,  // 262: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	90,  // 263: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	86,  // 264: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	90,  // 265: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	94,  // 266: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	96,  // 267: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	100, // 268: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	45,  // 269: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	48,  // 270: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	106, // 271: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	22,  // 272: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
+	105, // 273: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	154, // 274: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	156, // 275: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	158, // 276: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 277: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	118, // 278: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	116, // 279: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	111, // 280: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	114, // 281: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	119, // 282: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	84,  // 283: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	121, // 284: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	84,  // 285: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	125, // 286: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	127, // 287: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	129, // 288: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	131, // 289: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	84,  // 290: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	84,  // 291: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	142, // 292: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	138, // 293: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	140, // 294: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	136, // 295: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	135, // 296: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	108, // 297: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	233, // [233:298] is the sub-list for method output_type
+	168, // [168:233] is the sub-list for method input_type
+	168, // [168:168] is the sub-list for extension type_name
+	168, // [168:168] is the sub-list for extension extendee
+	0,   // [0:168] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -13445,14 +13611,14 @@ func file_starling_proto_init() {
 	if File_starling_proto != nil {
 		return
 	}
-	file_starling_proto_msgTypes[130].OneofWrappers = []any{}
+	file_starling_proto_msgTypes[132].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   172,
+			NumMessages:   174,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -149,8 +149,8 @@ func skipsJob(p lifecycle.ChildState, newest int64) bool {
 // troubleOf returns the failure of a pod, unless another revision would have it as well. A machine that is cut off judges no pod:
 // its verdict would roll back the others when it returns.
 func troubleOf(p lifecycle.ChildState, c lifecycle.Cluster) trouble {
-	blameless := []string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable, api.VolumeConverting}
-	if slices.Contains(blameless, p.Trouble.Code) || podset.Isolated(c) {
+	blame := BlameFor(p.Trouble)
+	if blame == Blameless || podset.Isolated(c) {
 		return trouble{}
 	}
 
@@ -159,7 +159,7 @@ func troubleOf(p lifecycle.ChildState, c lifecycle.Cluster) trouble {
 	if hasOutput { // the logs go with the pod
 		message += pod.LastLines + endOf(output)
 	}
-	return trouble{Message: message, CrashLoop: p.Trouble.Step == "container" && p.Trouble.Result.Failures >= crashes}
+	return trouble{Message: message, CrashLoop: blame == CrashLoop}
 }
 
 // endOf returns the end of some lines of output. It begins with a newline, and with a whole line if one fits.

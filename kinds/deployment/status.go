@@ -65,7 +65,7 @@ type trial struct {
 	ID trialID `path:"id"`
 	// ValuesOnly is true if the revision has passed before, so that only new values of configs and secrets are on trial.
 	ValuesOnly bool `path:"proven"`
-	// Complete is when all pods first worked with the revision. The trial ends a [probation] later.
+	// Complete is when all pods first worked with the revision. The trial ends a [Probation] later.
 	Complete time.Time `path:"complete"`
 	// Deadline is set while a pod fails. The trial fails unless the pod in Slot works by then. Without it, Slot means nothing.
 	Deadline time.Time           `path:"deadline"`
@@ -94,7 +94,7 @@ func (t trial) revisionPassed() bool { return t.succeeded() || t.ValuesOnly }
 
 // pastProbation reports whether all pods first worked long enough ago.
 func (t trial) pastProbation(now time.Time) bool {
-	return !t.Complete.IsZero() && now.Sub(t.Complete).Abs() > probation
+	return !t.Complete.IsZero() && now.Sub(t.Complete).Abs() > Probation
 }
 
 // passedBefore returns the last revision before a given one that has passed its trial, or 0.

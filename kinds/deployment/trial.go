@@ -17,10 +17,8 @@ import (
 
 const (
 	defaultPatience = 2 * time.Minute
-	// probation is how long the trial lasts after all pods were ready.
-	probation = time.Minute
-	// crashes is the number of consecutive exits that end a trial at once.
-	crashes = 3
+	// Probation is how long a trial lasts after all pods were ready.
+	Probation = time.Minute
 )
 
 // patience returns how long a pod of a new revision may fail, or 0 if there is no limit.

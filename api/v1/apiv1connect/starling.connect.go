@@ -48,6 +48,8 @@ const (
 	// StarlingRollbackWithDataProcedure is the fully-qualified name of the Starling's RollbackWithData
 	// RPC.
 	StarlingRollbackWithDataProcedure = "/starling.v1.Starling/RollbackWithData"
+	// StarlingJudgeProcedure is the fully-qualified name of the Starling's Judge RPC.
+	StarlingJudgeProcedure = "/starling.v1.Starling/Judge"
 	// StarlingFailRevisionProcedure is the fully-qualified name of the Starling's FailRevision RPC.
 	StarlingFailRevisionProcedure = "/starling.v1.Starling/FailRevision"
 	// StarlingUpdateProcedure is the fully-qualified name of the Starling's Update RPC.
@@ -181,6 +183,8 @@ type StarlingClient interface {
 	Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error)
 	// Undoes a change set that took snapshots, and lets its volumes continue from them.
 	RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error)
+	// Judge returns the cluster's verdict on a rollout. It writes nothing.
+	Judge(context.Context, *v1.JudgeRequest) (*v1.JudgeResponse, error)
 	// FailRevision records that the rollout of a change set has failed, and may undo it. A repeated call changes nothing.
 	FailRevision(context.Context, *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error)
 	// Update gives the containers of a project the images that their tags have now, as one change set on trial.
@@ -338,6 +342,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			httpClient,
 			baseURL+StarlingRollbackWithDataProcedure,
 			connect.WithSchema(starlingMethods.ByName("RollbackWithData")),
+			connect.WithClientOptions(opts...),
+		),
+		judge: connect.NewClient[v1.JudgeRequest, v1.JudgeResponse](
+			httpClient,
+			baseURL+StarlingJudgeProcedure,
+			connect.WithSchema(starlingMethods.ByName("Judge")),
 			connect.WithClientOptions(opts...),
 		),
 		failRevision: connect.NewClient[v1.FailRevisionRequest, v1.FailRevisionResponse](
@@ -704,6 +714,7 @@ type starlingClient struct {
 	planLoss         *connect.Client[v1.PlanLossRequest, v1.PlanLossResponse]
 	rollback         *connect.Client[v1.RollbackRequest, v1.ApplyResponse]
 	rollbackWithData *connect.Client[v1.RollbackWithDataRequest, v1.RollbackWithDataResponse]
+	judge            *connect.Client[v1.JudgeRequest, v1.JudgeResponse]
 	failRevision     *connect.Client[v1.FailRevisionRequest, v1.FailRevisionResponse]
 	update           *connect.Client[v1.UpdateRequest, v1.ApplyResponse]
 	get              *connect.Client[v1.GetRequest, v1.GetResponse]
@@ -804,6 +815,15 @@ func (c *starlingClient) Rollback(ctx context.Context, req *v1.RollbackRequest) 
 // RollbackWithData calls starling.v1.Starling.RollbackWithData.
 func (c *starlingClient) RollbackWithData(ctx context.Context, req *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error) {
 	response, err := c.rollbackWithData.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Judge calls starling.v1.Starling.Judge.
+func (c *starlingClient) Judge(ctx context.Context, req *v1.JudgeRequest) (*v1.JudgeResponse, error) {
+	response, err := c.judge.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1285,6 +1305,8 @@ type StarlingHandler interface {
 	Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error)
 	// Undoes a change set that took snapshots, and lets its volumes continue from them.
 	RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error)
+	// Judge returns the cluster's verdict on a rollout. It writes nothing.
+	Judge(context.Context, *v1.JudgeRequest) (*v1.JudgeResponse, error)
 	// FailRevision records that the rollout of a change set has failed, and may undo it. A repeated call changes nothing.
 	FailRevision(context.Context, *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error)
 	// Update gives the containers of a project the images that their tags have now, as one change set on trial.
@@ -1438,6 +1460,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		StarlingRollbackWithDataProcedure,
 		svc.RollbackWithData,
 		connect.WithSchema(starlingMethods.ByName("RollbackWithData")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingJudgeHandler := connect.NewUnaryHandlerSimple(
+		StarlingJudgeProcedure,
+		svc.Judge,
+		connect.WithSchema(starlingMethods.ByName("Judge")),
 		connect.WithHandlerOptions(opts...),
 	)
 	starlingFailRevisionHandler := connect.NewUnaryHandlerSimple(
@@ -1806,6 +1834,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingRollbackHandler.ServeHTTP(w, r)
 		case StarlingRollbackWithDataProcedure:
 			starlingRollbackWithDataHandler.ServeHTTP(w, r)
+		case StarlingJudgeProcedure:
+			starlingJudgeHandler.ServeHTTP(w, r)
 		case StarlingFailRevisionProcedure:
 			starlingFailRevisionHandler.ServeHTTP(w, r)
 		case StarlingUpdateProcedure:
@@ -1951,6 +1981,10 @@ func (UnimplementedStarlingHandler) Rollback(context.Context, *v1.RollbackReques
 
 func (UnimplementedStarlingHandler) RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.RollbackWithData is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Judge(context.Context, *v1.JudgeRequest) (*v1.JudgeResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Judge is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) FailRevision(context.Context, *v1.FailRevisionRequest) (*v1.FailRevisionResponse, error) {

@@ -89,6 +89,7 @@ var table = map[string]rule{
 	"Copy":       trusted("copying files on another machine", Enter, named),
 	"Forward":    trusted("forwarding a port to another machine", Enter, named),
 	"Top":        trusted("reading another machine's usage", Read, anywhere),
+	"Judge":      people("judging a rollout", Read, anywhere),
 	"Series":     people("reading the history of usage", Read, named),
 	"Tunnels":    trusted("reading another machine's tunnels", Read, everywhere),
 	"RoundTrips": trusted("reading another machine's round trips", Read, everywhere),

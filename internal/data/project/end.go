@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
@@ -29,13 +30,13 @@ type Change struct {
 	Whole *order.Draft
 }
 
-func (r Revision) ending(outcome, reason string) audit.Record {
-	return audit.Record{Namespace: r.namespace(), Detail: reason, Note: audit.Note{Ends: r.Set, Outcome: outcome}}
+func (r Revision) ending(outcome verdict.State, reason string) audit.Record {
+	return audit.Record{Namespace: r.namespace(), Detail: reason, Note: audit.Note{Ends: r.Set, Outcome: string(outcome)}}
 }
 
 // pass returns the change that ends the trial of a revision that works.
 func (r Revision) pass() Change {
-	change := Change{Message: "the update works", Record: r.ending(Worked, "")}
+	change := Change{Message: "the update works", Record: r.ending(verdict.Worked, "")}
 	for _, p := range r.updatesOnTrial() {
 		edit := p.patch()
 		edit.Unset = []string{update.FieldTrial}
@@ -70,11 +71,11 @@ func LastUpdate(o *crdt.Object) (last crdt.Rev, onTrial bool) {
 // [Revision.Obstacle]. New objects stay, so that a person can inspect them.
 func (r Revision) Fail(c *peer.Core, reason string, goBack bool) (Change, *api.Error) {
 	reason = firstPart(reason)
-	change := Change{Message: "the update has failed", Record: r.ending(Failed, reason)}
+	change := Change{Message: "the update has failed", Record: r.ending(verdict.Failed, reason)}
 	change.Record.HasRun = slices.ContainsFunc(r.workloads(c), workload.mayHaveRun)
 
 	if goBack && r.Obstacle(c) == "" {
-		change.Message, change.Record.Outcome = "undo the failed change set "+r.Set, Undone
+		change.Message, change.Record.Outcome = "undo the failed change set "+r.Set, string(verdict.Undone)
 		for _, p := range r.undoable() {
 			edit, fault := p.undo()
 			if fault != nil {

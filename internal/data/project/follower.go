@@ -9,10 +9,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -25,8 +25,8 @@ const (
 	lateRecords = time.Hour
 	// stale is the age at which a revision that is first seen is no longer undone. It may have worked until then.
 	stale = 15 * time.Minute
-	// headStart is how long a failure is left to the command that waits for it, so that both don't write at once.
-	headStart = 10 * time.Second
+	// minStall is the least time for which a rollout may make no progress.
+	minStall = 2 * time.Minute
 )
 
 // Author names the follower in histories. No user can have such a name.
@@ -47,8 +47,8 @@ type trial struct {
 	// namespace is its only project, or "" if that is unknown. keys are those of its parts.
 	namespace string
 	keys      []api.Key
-	// closed means that it needs no further look.
-	closed bool
+	// recorded is its outcome so far, or "". After Failed it is not undone, since a person may be deciding, but it may yet work.
+	recorded verdict.State
 	// expires is zero for an update. stall is the time for which it may make no progress.
 	expires time.Time
 	stall   time.Duration
@@ -56,11 +56,6 @@ type trial struct {
 	seen, progress time.Time
 	// later is the last change that has overtaken it. Its trouble before that no longer counts.
 	later crdt.ID
-	// failure is the first reason for which it was seen to fail, at failedAt. A pod that crashes looks healthy now and then.
-	failure  string
-	failedAt time.Time
-	// left means that its failure is recorded. It is not undone later, since a person may be deciding.
-	left bool
 }
 
 // Run runs rounds until the context ends. Without trials, it waits for the core's next turn.
@@ -84,7 +79,7 @@ func (f *Follower) Round(ctx context.Context) (busy bool) {
 	busy = f.settle(ctx)
 	for _, set := range slices.Sorted(maps.Keys(f.trials)) {
 		t := f.trials[set]
-		if t.closed {
+		if t.recorded != "" && t.recorded != verdict.Failed {
 			continue
 		}
 
@@ -92,7 +87,7 @@ func (f *Follower) Round(ctx context.Context) (busy bool) {
 		var due bool
 		err := f.Query(ctx, func(c *peer.Core) { change, due = t.step(c, set) })
 		if err == nil && due && f.Commit(ctx, change, t.keys) == nil {
-			t.note(change.Record)
+			t.recorded = verdict.State(change.Record.Outcome)
 		}
 		busy = true
 	}
@@ -135,7 +130,7 @@ func (f *Follower) discover(c *peer.Core) {
 	notes := notesSince(c, from)
 	for _, e := range slices.Concat(slices.Collect(maps.Values(notes.begun)), slices.Collect(maps.Values(notes.ended))) {
 		// A revision that was left in place after a failure may yet work, even if it was never on trial.
-		if set := cmp.Or(e.Ends, setOf(e)); (e.TrialMs > 0 || e.Outcome == Failed) && f.trials[set] == nil {
+		if set := cmp.Or(e.Ends, setOf(e)); (e.TrialMs > 0 || verdict.State(e.Outcome) == verdict.Failed) && f.trials[set] == nil {
 			f.trials[set] = &trial{
 				namespace: e.Namespace, seen: now, progress: now,
 				expires: timeOf(e).Add(longestTrial), stall: time.Duration(e.TrialMs) * time.Millisecond,
@@ -147,8 +142,8 @@ func (f *Follower) discover(c *peer.Core) {
 	for set, t := range f.trials {
 		if !updates[set] && now.After(t.expires) {
 			delete(f.trials, set)
-		} else if end := notes.End(set); end.Ends != "" {
-			t.note(end)
+		} else if end := notes.End(set); end.Ends != "" && !updates[set] && t.recorded != verdict.Replaced {
+			t.recorded = verdict.State(end.Outcome)
 		}
 	}
 }
@@ -170,16 +165,15 @@ func (f *Follower) discoverUpdates(c *peer.Core, now time.Time) map[string]bool 
 		if f.trials[set] == nil {
 			f.trials[set] = &trial{namespace: o.Key.Namespace, seen: now, progress: now}
 		}
-		t := f.trials[set]
-		sets[set], t.closed, t.left = true, false, t.left || HasFailedUpdate(o.Fields, last.Number)
+		if !sets[set] { // a deployment that is still on trial keeps it open
+			f.trials[set].recorded = ""
+		}
+		if HasFailedUpdate(o.Fields, last.Number) {
+			f.trials[set].recorded = verdict.Failed
+		}
+		sets[set] = true
 	}
 	return sets
-}
-
-// note takes in a recorded outcome.
-func (t *trial) note(end audit.Record) {
-	t.left = t.left || end.Outcome == Failed
-	t.closed = t.closed || end.Outcome != Failed
 }
 
 // revision returns the trial's revision. It looks through the whole project only if it lacks the keys of the parts.
@@ -197,43 +191,49 @@ func (t *trial) revision(c *peer.Core, set string) (Revision, bool) {
 // step returns the change that ends a trial, if one is due.
 func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	r, found := t.revision(c, set)
-	now, later := c.Cluster(nil).Now(), r.overtaken(c)
-	if !found || (later.Stamp > 0 && len(r.updatesOnTrial()) == 0) { // an update has to end, since it holds up the next
-		t.closed = true
+	now, later, isUpdate := c.Cluster(nil).Now(), r.overtaken(c), len(r.updatesOnTrial()) > 0
+	if !found || (later.Stamp > 0 && !isUpdate) { // an update has to end, since it holds up the next
+		t.recorded = verdict.Replaced
 		return change, false
 	}
 	if later.Change != t.later {
-		t.later, t.progress, t.failure = later.Change, now, ""
+		t.later, t.progress = later.Change, now
 	}
 
-	v := r.Judge(c, Patience{Idle: now.Sub(t.progress), Limit: t.stall})
-	if v.AtWork || v.Converged {
+	v := r.Judge(c, Patience{Idle: now.Sub(t.progress), Limit: max(t.stall, minStall)})
+	if v.State != verdict.Waiting && !v.State.HasFailed() {
 		t.progress = now
 	}
-	if v.Held && v.Converged { // so it grows stale while people hold it back
+	if v.State == verdict.Held { // so it grows stale
 		t.seen = now
-	}
-	if v.Failure != "" && t.failure == "" {
-		t.failure, t.failedAt = v.Failure, now
-		t.keys = nil // some parts may have arrived after the first
 	}
 
 	switch {
-	case v.Proven && !t.hasDoubt(r, v):
+	case v.State == verdict.Worked, v.State == verdict.Held && t.recorded == "" && r.worksInPart(c, isUpdate):
 		return r.pass(), true
-	case t.left || t.failure == "" || now.Sub(t.failedAt) < headStart:
+	case t.recorded == verdict.Failed || !v.State.HasFailed():
 		return change, false
 	}
-	isFresh := t.seen.Sub(r.Time()) < stale && now.Sub(t.failedAt) < stale // the way back may have been refused until now
-	change, fault := r.Fail(c, t.failure, isFresh)
+
+	t.keys = nil // some parts may have arrived after the first
+	r, _ = t.revision(c, set)
+	isFresh := t.seen.Sub(r.Time()) < stale && now.Sub(t.progress) < stale+t.stall // the way back may have been refused until now
+	change, fault := r.Fail(c, v.Reason, isFresh)
 	return change, fault == nil // the histories were just read, so they have all revisions
 }
 
-// hasDoubt reports whether a workload that people hold back may be one that fails. An update passes unless it was seen to fail, since
-// its trial holds up the next.
-func (t *trial) hasDoubt(r Revision, v Verdict) bool {
-	hasFailed := t.left || t.failure != ""
-	return (v.Held && hasFailed) || (v.Interrupted && len(r.updatesOnTrial()) == 0)
+// worksInPart reports whether a revision has worked in the workloads that people don't hold back. One that they have interrupted may be
+// the one that fails. An update passes all the same, since its trial holds up the next.
+func (r Revision) worksInPart(c *peer.Core, isUpdate bool) bool {
+	var running []workload
+	for _, w := range r.workloads(c) {
+		if !w.isIdle() {
+			running = append(running, w)
+		} else if w.isInterrupted(r) && !isUpdate {
+			return false
+		}
+	}
+	return len(running) > 0 && judge(c, running, r.Time(), Patience{}).State == verdict.Worked
 }
 
 // Leads reports whether this machine is the first reachable voter, which updates deployments and follows trials.

@@ -13,29 +13,15 @@ import (
 	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
 
-// The outcomes of revisions. Notes store the first three.
-const (
-	Worked = "worked"
-	Undone = "undone" // it has failed, and all objects are back
-	Failed = "failed" // it has failed, and was left in place
-
-	RollingOut = "rolling out"
-	Works      = "works"   // it is the newest, and all its workloads run it
-	Applied    = "applied" // a later one has followed, and it has no recorded outcome
-	Deleted    = "deleted" // it has deleted the project, apart from its data
-
-	Superseded = "superseded" // a concurrent one has won
-	Mixed      = "mixed"      // it is the newest, and some effects of a superseded one stay
-)
-
 // Outcome is the state of a revision.
 type Outcome struct {
-	State  string
+	State  verdict.State
 	Commit string
 	// Failure is the reason for a failure. It may quote other projects, unless Namespace names the only one of the change set.
 	Failure, Namespace string
@@ -52,7 +38,7 @@ type Outcome struct {
 
 // HasFailed reports whether the revision is unfit to go back to.
 func (o Outcome) HasFailed() bool {
-	return o.State == Failed || o.State == Undone || o.State == Superseded
+	return o.State.HasFailed() || o.State == verdict.Superseded
 }
 
 // Notes holds the notes of change sets.
@@ -66,7 +52,7 @@ func ReadNotes(trail []audit.Entry) Notes {
 	n := Notes{begun: map[string]audit.Entry{}, ended: map[string]audit.Entry{}, undoes: map[string]string{}}
 	slices.SortFunc(trail, func(a, b audit.Entry) int { return cmp.Compare(a.Rev.Stamp, b.Rev.Stamp) })
 	for _, e := range trail {
-		if e.Outcome == Undone {
+		if verdict.State(e.Outcome) == verdict.Undone {
 			n.undoes[setOf(e)] = e.Ends
 		}
 
@@ -74,7 +60,7 @@ func ReadNotes(trail []audit.Entry) Notes {
 		case e.Note == audit.Note{}:
 		case e.Ends == "":
 			n.begun[setOf(e)] = e
-		case n.ended[e.Ends].Outcome != Undone:
+		case verdict.State(n.ended[e.Ends].Outcome) != verdict.Undone:
 			n.ended[e.Ends] = e
 		}
 	}
@@ -86,11 +72,6 @@ func (n Notes) End(set string) audit.Record { return n.ended[set].Record }
 
 // End returns the record of the revision's outcome. It is zero if there is none.
 func (r Revision) End(c *peer.Core) audit.Record { return notesSince(c, r.Time()).End(r.Set) }
-
-// HasFailedLately reports whether a failure of a change set was recorded within the time of a trial.
-func HasFailedLately(c *peer.Core, set string) bool {
-	return Outcome{State: notesSince(c, c.Cluster(nil).Now().Add(-longestTrial)).End(set).Outcome}.HasFailed()
-}
 
 // notesSince returns the notes since a time, and of at most a year.
 func notesSince(c *peer.Core, from time.Time) Notes {
@@ -110,7 +91,7 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 	list, objects := make([]Outcome, len(revisions)), liveObjects{}
 	for i, r := range revisions {
 		end := notes.End(r.Set)
-		o := Outcome{State: end.Outcome, Commit: notes.begun[r.Set].Commit, Failure: end.Detail, Namespace: end.Namespace}
+		o := Outcome{State: verdict.State(end.Outcome), Commit: notes.begun[r.Set].Commit, Failure: end.Detail, Namespace: end.Namespace}
 
 		objects.apply(r)
 		o.isEmpty, o.origin = len(objects) == 0, i
@@ -122,17 +103,17 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 
 		switch {
 		case winners[r.Set] != "":
-			o.State, o.Failure = Superseded, ""
+			o.State, o.Failure = verdict.Superseded, ""
 		case o.isEmpty && slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Deletes }):
-			o.State, o.Failure = Deleted, ""
+			o.State, o.Failure = verdict.Deleted, ""
 		case i == newest && log.Mixed() != "":
-			o.State, o.Failure, o.Namespace = Mixed, log.Mixed(), r.namespace()
-		case i == newest && o.State != Undone:
+			o.State, o.Failure, o.Namespace = verdict.Mixed, log.Mixed(), r.namespace()
+		case i == newest && o.State != verdict.Undone:
 			o = r.current(c, o)
 		case o.State == "":
-			o.State, o.Failure, o.Namespace = Applied, failures.of(r), r.namespace()
+			o.State, o.Failure, o.Namespace = verdict.Applied, failures.of(r), r.namespace()
 			if o.Failure != "" {
-				o.State = Failed
+				o.State = verdict.Failed
 			}
 		}
 		list[i] = o
@@ -176,13 +157,13 @@ func (l liveObjects) apply(r Revision) {
 // current returns the outcome of the newest revision, which may differ from the recorded one by now.
 func (r Revision) current(c *peer.Core, o Outcome) Outcome {
 	switch v := r.Judge(c, Patience{}); {
-	case v.Proven && !v.Held, v.Converged && o.State != Failed: // a pod that crashes looks healthy now and then
-		o.State, o.Failure = Works, ""
+	case v.State == verdict.Worked, v.State.Runs() && o.State != verdict.Failed: // a pod that crashes looks healthy now and then
+		o.State, o.Failure = verdict.Works, ""
 	case o.State != "":
-	case v.Failure != "":
-		o.State, o.Failure, o.Namespace = Failed, v.Failure, r.namespace()
+	case v.State.HasFailed():
+		o.State, o.Failure, o.Namespace = verdict.Failed, firstPart(v.Reason), r.namespace()
 	default:
-		o.State = RollingOut
+		o.State = verdict.RollingOut
 	}
 	return o
 }

@@ -2,6 +2,7 @@ package project
 
 import (
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -41,7 +42,10 @@ func (p podState) isChangedSince(stamp uint64) bool {
 // isAtWork reports whether it is on its way and has not failed with its current spec, or waits for a reason that no revision has caused.
 func (p podState) isAtWork() bool {
 	blameless := []string{api.VolumeConverting, api.VolumeRestoring, api.NoMajority}
-	if p.isSilent() || slices.Contains(blameless, p.Eval.Trouble().Code) {
+	if p.isSilent() {
+		return false
+	}
+	if slices.Contains(blameless, p.Eval.Trouble().Code) {
 		return true
 	}
 
@@ -50,4 +54,26 @@ func (p podState) isAtWork() bool {
 		return s.Result.Failures > 0 && !s.Dirty && s.State != lifecycle.StateWaiting
 	}
 	return p.Eval.Verdict == lifecycle.Progressing && !slices.ContainsFunc(p.Eval.Steps, hasFailed)
+}
+
+// probeTime returns how long its probes may take, while they have no verdict.
+func (p podState) probeTime() time.Duration {
+	if ready, _ := p.Eval.Step(api.TargetReady); ready.State == lifecycle.StateRunning {
+		return ready.Until.Sub(ready.Since) - pod.ReadyTimeout
+	}
+	return 0
+}
+
+// stopTime returns how long its machine may take to end the containers that it is replacing or removing.
+func (p podState) stopTime() time.Duration {
+	step, _ := p.Eval.Step("container")
+	if !p.Object.Status().Bool("status.running") || (step.State != lifecycle.StateRunning && step.State != lifecycle.StateUndoing) {
+		return 0
+	}
+
+	grace := p.Object.Fields.Duration("spec.stop.grace")
+	if before, err := p.Folded.SpecAt(p.Folded.Previous()...); err == nil { // an old container stops with its own
+		grace = max(grace, api.Fields(before).Duration("spec.stop.grace"))
+	}
+	return 2 * grace // one for open requests, and one for the exit
 }

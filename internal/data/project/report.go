@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -16,10 +17,11 @@ import (
 // Report returns the lines that tell a person the state of a revision after its failure, and the way back. end is its outcome.
 func (r Revision) Report(c *peer.Core, end audit.Record) (lines []string) {
 	command, withData := r.wayBack(c, end.HasRun)
+	isUndone := verdict.State(end.Outcome) == verdict.Undone
 	switch {
-	case end.Outcome == Undone && withData:
+	case isUndone && withData:
 		return []string{fmt.Sprintf("The data was not rolled back. If the new program has changed it, `%s` restores it.", command)}
-	case end.Outcome == Undone:
+	case isUndone:
 		return nil
 	case len(r.undoable()) == 0:
 		return r.reportNewObjects(c)

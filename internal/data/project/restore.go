@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
@@ -43,7 +44,7 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	if len(r.Edits) == 0 {
 		return rollback.Change{}, r.nothingToDo(namespace, outcomes, target)
 	}
-	if outcomes[target].HasFailed() && outcomes[target].State != Superseded {
+	if outcomes[target].HasFailed() && outcomes[target].State != verdict.Superseded {
 		r.warn("revision %d has failed before", target+1)
 	}
 
@@ -85,7 +86,7 @@ func choose(namespace string, revisions []Revision, outcomes []Outcome, to strin
 	}
 	target := previous(outcomes, newest)
 	for i := target + 1; i < newest; i++ {
-		if outcomes[i].State == Failed && revisions[i+1].Time().Sub(revisions[i].Time()) > longestTrial {
+		if outcomes[i].State == verdict.Failed && revisions[i+1].Time().Sub(revisions[i].Time()) > longestTrial {
 			const format = "revision %d of the project %s has failed, but stayed for more than a day, and may have been repaired; " +
 				"name a revision with --to. `peer history project/%[2]s` lists them"
 			return 0, api.Errorf(api.Invalid, format, i+1, namespace)

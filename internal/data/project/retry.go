@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -24,7 +25,7 @@ func NeverServed(c *peer.Core, p rollback.Point) bool {
 		r, o, until := revisions[i], outcomes[i], c.Cluster(nil).Now()
 		if n+1 < len(attempts) {
 			until = revisions[attempts[n+1]].Time()
-		} else if o.State == Applied { // only the revisions of other workloads have followed
+		} else if o.State == verdict.Applied { // only the revisions of other workloads have followed
 			o = r.current(c, Outcome{isRollback: o.isRollback})
 		}
 
@@ -45,9 +46,9 @@ func (r Revision) hasServed(c *peer.Core, o Outcome, isFirst bool, until time.Ti
 		return false
 	case o.isRollback:
 		return until.Sub(r.Time()) > longestTrial
-	case o.State == Applied:
+	case o.State == verdict.Applied:
 		return isFirst
-	case o.State == RollingOut: // or it has worked, and is down now
+	case o.State == verdict.RollingOut: // or it has worked, and is down now
 		return !slices.ContainsFunc(r.workloads(c), workload.isUnproven)
 	}
 	return true

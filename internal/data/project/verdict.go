@@ -1,87 +1,133 @@
 package project
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
 
-const (
-	// probation is how long all containers must have run before a revision counts as working.
-	probation = time.Minute
-	// crashes is the number of consecutive failures after which a container is broken.
-	crashes = 3
-	// neighbours is how long it may be broken after another workload was at work. Many programs exit until their database answers.
-	neighbours = time.Minute
-	// minStall is the least time for which a rollout may make no progress.
-	minStall = 2 * time.Minute
-)
+// neighbours is how long a pod may crash while other workloads change. Many programs exit until their database answers.
+const neighbours = time.Minute
 
-// Verdict is the state of a revision's rollout at one instant.
+// Verdict is the state of a rollout at one instant.
 type Verdict struct {
-	// Failure is the reason to give up, or "".
-	Failure string
-	// Converged means that all workloads run it, except those that people hold back. Proven means that some have, for long enough.
-	Converged, Proven bool
-	// Held means that people hold back some workload, which may be the one that fails.
-	// Interrupted means that such a workload runs the revision in part, or was held back after it.
-	Held, Interrupted bool
-	// AtWork means that the rollout makes progress.
-	AtWork bool
+	State verdict.State
+	// Object is the cause of a state in which the workloads don't run the revision. Reason may end with a container's output.
+	Object api.Key
+	Reason string
+}
+
+func because(state verdict.State, key api.Key, message string) Verdict {
+	return Verdict{State: state, Object: key, Reason: fmt.Sprintf("%s: %s", key, message)}
 }
 
 // Patience says when a rollout that is stuck has failed. The zero value waits for ever.
 type Patience struct {
 	// Idle is how long it has made no progress, and Limit how long it may.
 	Idle, Limit time.Duration
+	// IsAttended means that a person waits, whose limit holds even if no pod has failed.
+	IsAttended bool
+	// NeedsImages means that a missing image is a failure at once. Otherwise it may still be loaded or pushed.
+	NeedsImages bool
 }
 
-// Judge returns the verdict on a revision.
-func (r Revision) Judge(c *peer.Core, p Patience) Verdict {
-	all := r.workloads(c)
-	v, steady, tried := Verdict{Converged: true}, r.Time(), len(all) == 0
+// Judge returns the verdict on a revision's rollout. also lists further workloads that have to run.
+func (r Revision) Judge(c *peer.Core, p Patience, also ...api.Key) Verdict {
+	return judge(c, r.workloads(c, also...), r.Time(), p)
+}
+
+// judge combines the verdicts of some workloads. A failure that a deployment or a job has recorded comes first.
+func judge(c *peer.Core, all []workload, began time.Time, p Patience) Verdict {
 	var late []workload
+	steady, isHeld := began, false
 	for _, w := range all {
 		switch reason := w.finalFailure(); {
 		case reason != "":
-			v.Converged, v.Failure = false, cmp.Or(v.Failure, failure(w, reason))
-		case w.isIdle():
-			v.Held, v.Interrupted = true, v.Interrupted || w.isInterrupted(r)
-		case w.Eval.Verdict == lifecycle.Converged:
-			steady, tried = latest(steady, w.steadySince()), true
+			return because(verdict.Failed, w.Object.Key, reason)
+		case w.isIdle() && (w.Eval.Verdict == lifecycle.Converged || !p.IsAttended):
+			isHeld = true
+		case w.Eval.Verdict == lifecycle.Converged && w.Eval.Silent == "" && len(w.converting) == 0:
+			steady = latest(steady, w.steadySince())
 		default:
 			late = append(late, w)
-			v.Converged, v.AtWork = false, v.AtWork || w.isAtWork()
 		}
 	}
-	v.Proven = v.Converged && tried && c.Cluster(nil).Now().Sub(steady) > probation
+
+	switch {
+	case len(late) > 0:
+		return p.judgeLate(c, all, late)
+	case isHeld:
+		return Verdict{State: verdict.Held}
+	case c.Cluster(nil).Now().Sub(steady) > deployment.Probation:
+		return Verdict{State: verdict.Worked}
+	}
+	return Verdict{State: verdict.Works}
+}
+
+// judgeLate returns the verdict while some workloads don't run the revision yet.
+func (p Patience) judgeLate(c *peer.Core, all, late []workload) Verdict {
+	if slices.ContainsFunc(late, workload.isConverting) {
+		return Verdict{State: verdict.Converting}
+	}
+	isAtWork := slices.ContainsFunc(late, workload.isAtWork)
+	going := Verdict{State: verdict.Waiting}
+	if isAtWork {
+		going.State = verdict.RollingOut
+	}
+	if p.Limit == 0 || (isAtWork && !p.IsAttended) {
+		return going
+	}
 
 	for _, w := range late {
-		if trouble := w.trouble(); !v.AtWork && p.hasEnded(w, trouble, len(all) == 1) {
-			v.Failure = cmp.Or(v.Failure, failure(w, trouble.Message))
+		if failing, hasFailed := p.failedPod(c, w, all); hasFailed {
+			return because(verdict.Failed, w.Object.Key, failing)
 		}
 	}
-	return v
-}
-
-// hasEnded reports whether a workload has had its time. Its own spec.rollback may give it more.
-func (p Patience) hasEnded(w workload, trouble lifecycle.StepState, isAlone bool) bool {
-	if trouble.Step == "container" && trouble.Result.Failures >= crashes {
-		return p.Idle > neighbours || (isAlone && p.Idle > 0)
+	if !p.IsAttended || p.Idle <= p.Limit+extraTime(late, p.Limit) {
+		return going
 	}
-	return trouble.Code != "" && p.Idle > max(p.Limit, minStall, w.Object.Fields.Duration("spec.rollback"))
+
+	message := "no progress for " + api.FormatDuration(p.Idle.Truncate(time.Second))
+	if i := slices.IndexFunc(late, func(w workload) bool { return !w.awaitsMachines() }); i >= 0 {
+		return because(verdict.TimedOut, late[i].cause(), message)
+	}
+	return because(verdict.Unconfirmed, late[0].Object.Key, message)
 }
 
-// failure returns a reason without the output of the container, since notes are kept for ever.
-func failure(w workload, message string) string {
-	return fmt.Sprintf("%s: %s", w.Object.Key, firstPart(message))
+// failedPod returns the message of a pod that has had its time. The workload's own spec.rollback may give it more.
+func (p Patience) failedPod(c *peer.Core, w workload, all []workload) (message string, hasFailed bool) {
+	trouble := w.trouble()
+	switch blame := deployment.BlameFor(trouble); {
+	case blame == deployment.CrashLoop:
+		isBeside := func(other workload) bool { return other.Object.Key != w.Object.Key && other.isChanging() }
+		return "it keeps failing: " + trouble.Message, p.Idle > neighbours || !slices.ContainsFunc(all, isBeside)
+	case p.NeedsImages && w.missingImage(c) != "":
+		return "it can't start: " + w.missingImage(c), true
+	case blame == deployment.Failing && !p.IsAttended:
+		return trouble.Message, p.Idle > max(p.Limit, w.Object.Fields.Duration("spec.rollback"))
+	}
+	return "", false
 }
 
+// extraTime returns how far the probes and the stops of some workloads' pods may exceed a limit.
+func extraTime(late []workload, limit time.Duration) (extra time.Duration) {
+	for _, w := range late {
+		for _, p := range slices.Concat(w.pods, w.leaving) {
+			extra = max(extra, p.probeTime()-limit, p.stopTime())
+		}
+	}
+	return extra
+}
+
+// firstPart returns a reason without the output of the container, since notes are kept for ever.
 func firstPart(message string) string {
 	message, _, _ = strings.Cut(message, pod.LastLines)
 	message, _, _ = strings.Cut(message, "\n")

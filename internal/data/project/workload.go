@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -23,43 +24,71 @@ type workload struct {
 	part Part
 	// pods has no deleted ones. A single pod has itself.
 	pods []podState
+	// leaving has the deleted ones that are still stopping.
+	leaving []podState
+	// converting has the volumes of its pods for which sync has yet to be turned on or off. The pods then restart.
+	converting []engine.Seen
 	// since is the clock reading of the revision's first part.
 	since uint64
 }
 
-// workloads returns those of a revision, without the jobs that it does not start.
-func (r Revision) workloads(c *peer.Core) (list []workload) {
+// workloads returns those of a revision, without the jobs that it does not start, and some others.
+func (r Revision) workloads(c *peer.Core, also ...api.Key) []workload {
 	own, since := map[api.Key]Part{}, r.stamp()
-	var keys []api.Key
+	keys := slices.Clone(also)
 	for _, p := range r.Parts {
 		own[p.Key], keys = p, append(keys, rollback.Affected(c, p.Key, p.changes)...)
 		since = min(since, p.Stamp)
 	}
-	slices.SortFunc(keys, api.Key.Compare)
 
-	for _, key := range slices.Compact(keys) {
+	isLeftAlone := func(w workload) bool { return w.isJob() && !w.isStarted() && !slices.Contains(also, w.Object.Key) }
+	return slices.DeleteFunc(workloadsOf(c, keys, own, since), isLeftAlone)
+}
+
+// workloadsOf returns the workloads that exist, sorted.
+func workloadsOf(c *peer.Core, keys []api.Key, parts map[api.Key]Part, since uint64) (list []workload) {
+	for _, key := range slices.Compact(slices.SortedFunc(slices.Values(keys), api.Key.Compare)) {
 		seen, exists := c.See(key)
-		if !exists || seen.Object.Deleted || !isWritten(seen.Folded) {
-			continue
-		}
-		w := workload{Seen: seen, part: own[key], pods: podsOf(c, seen), since: since}
-		if !w.isJob() || w.isStarted() {
+		if exists && !seen.Object.Deleted && isWritten(seen.Folded) {
+			w := workload{Seen: seen, part: parts[key], since: since}
+			w.pods, w.leaving = podsOf(c, seen)
+			w.converting = convertingOf(c, w.pods)
 			list = append(list, w)
 		}
 	}
 	return list
 }
 
-func podsOf(c *peer.Core, of engine.Seen) (pods []podState) {
+// stampOf returns the clock reading of a time.
+func stampOf(t time.Time) uint64 { return uint64(max(t.UnixMilli(), 0)) << 16 }
+
+func convertingOf(c *peer.Core, pods []podState) (volumes []engine.Seen) {
+	for _, p := range pods {
+		for _, need := range pod.Volumes(p.Object.Key, p.Object.Fields) {
+			seen, exists := c.See(need.Key)
+			if !exists || !volume.Is(need.Key) {
+				continue
+			}
+			if v := volume.In(c.Cluster(nil), seen.Object); v.Sync != v.Claim.Sync {
+				volumes = append(volumes, seen)
+			}
+		}
+	}
+	return volumes
+}
+
+func podsOf(c *peer.Core, of engine.Seen) (pods, leaving []podState) {
 	if of.Kind.Table.HasContainers {
-		return []podState{{of}}
+		return []podState{{of}}, nil
 	}
 	for _, child := range c.Cluster(nil).Children(of.Object, of.Kind.Table.Parent) {
-		if seen, exists := c.See(child.Object.Key); exists && !seen.Object.Deleted {
+		if seen, exists := c.See(child.Object.Key); exists && seen.Object.Deleted {
+			leaving = append(leaving, podState{seen})
+		} else if exists {
 			pods = append(pods, podState{seen})
 		}
 	}
-	return pods
+	return pods, leaving
 }
 
 func (w workload) isJob() bool { return w.Kind.Table.RunsToEnd }
@@ -88,38 +117,6 @@ func (w workload) isIdle() bool {
 func (w workload) isInterrupted(r Revision) bool {
 	isLater := func(rev crdt.Rev) bool { return rev.Refused == "" && rev.Stamp > r.stamp() }
 	return (len(w.pods) > 0 && w.Eval.Goal == api.TargetReady) || slices.ContainsFunc(w.Folded.Revs(), isLater)
-}
-
-// finalFailure returns the failure that nothing retries, or "".
-func (w workload) finalFailure() string {
-	for _, s := range w.Eval.Steps {
-		if s.State == lifecycle.StateBlocked && !s.Dirty && (api.Final(s.Code) || s.Code == api.ContainerExited) {
-			return s.Message
-		}
-	}
-	return ""
-}
-
-// trouble returns the failed step with the most failures among the pods that have the revision, or else that of the workload. It is zero
-// if none has failed. A pod of a job that has ended does not count, since the job's own state says if that matters.
-func (w workload) trouble() lifecycle.StepState {
-	worst := w.Eval.Trouble()
-	for _, p := range w.pods {
-		counts := p.isChangedSince(w.since) && !(w.isJob() && p.hasEnded())
-		if s := p.Eval.Trouble(); counts && s.Code != "" && !s.Dirty && s.Result.Failures >= worst.Result.Failures {
-			worst = s
-		}
-	}
-	return worst
-}
-
-func (w workload) isAtWork() bool {
-	return w.isRunningJob() || slices.ContainsFunc(w.pods, podState.isAtWork)
-}
-
-// isRunningJob reports whether a job has a run that is not over, and that nothing is known to hold up.
-func (w workload) isRunningJob() bool {
-	return w.isJob() && w.Eval.Verdict != lifecycle.Converged && w.finalFailure() == "" && !slices.ContainsFunc(w.pods, podState.isStuck)
 }
 
 // steadySince returns when a container last started, or when the rollout was complete, whichever is later.

@@ -18,7 +18,7 @@ func Revisions(revisions []project.Revision, outcomes []project.Outcome, entries
 	for i, r := range revisions {
 		out := &apiv1.Revision{
 			Number: uint32(i + 1), ChangeSet: r.Set, Author: r.Parts[0].Author, TimeMs: r.Time().UnixMilli(), Message: r.Parts[0].Message,
-			Commit: outcomes[i].Commit, Outcome: outcomes[i].State, Failure: outcomes[i].Failure, Newest: i == len(revisions)-1,
+			Commit: outcomes[i].Commit, Outcome: string(outcomes[i].State), Failure: outcomes[i].Failure, Newest: i == len(revisions)-1,
 		}
 		for _, p := range r.Parts {
 			if e := byChange[hex.EncodeToString(p.Change[:])]; e != nil {

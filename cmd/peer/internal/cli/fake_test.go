@@ -34,6 +34,7 @@ type fake struct {
 	get      func(*apiv1.GetRequest) (*apiv1.GetResponse, error)
 	status   func(*apiv1.StatusRequest) (*apiv1.StatusResponse, error)
 	why      func(*apiv1.WhyRequest) (*apiv1.WhyResponse, error)
+	judge    func(*apiv1.JudgeRequest) (*apiv1.JudgeResponse, error)
 	history  func(*apiv1.HistoryRequest) (*apiv1.HistoryResponse, error)
 	events   func(*apiv1.EventsRequest, *connect.ServerStream[apiv1.Event]) error
 	watched  *apiv1.WatchRequest // the last watch request
@@ -109,6 +110,9 @@ func (f *fake) Status(_ context.Context, r *apiv1.StatusRequest) (*apiv1.StatusR
 }
 func (f *fake) Why(_ context.Context, r *apiv1.WhyRequest) (*apiv1.WhyResponse, error) {
 	return call(f.why, r)
+}
+func (f *fake) Judge(_ context.Context, r *apiv1.JudgeRequest) (*apiv1.JudgeResponse, error) {
+	return call(f.judge, r)
 }
 func (f *fake) History(_ context.Context, r *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error) {
 	return call(f.history, r)

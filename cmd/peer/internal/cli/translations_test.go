@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -180,32 +179,18 @@ func TestAnAppLeadsToItsVolume(t *testing.T) {
 	f.typing(t, "volume cancel db", "").wantErr(t, exit.Error, "db is an app; name its volume: volume/rows")
 }
 
-func TestAMissingImageEndsARollout(t *testing.T) {
-	const gaveUp, waited = "can't start: no such image", "still missing"
-	for name, c := range map[string]struct {
-		line, want  string
-		unreachable []string
-		failures    uint32 // each look adds as many
-	}{
-		"apply":          {"apply --wait --timeout 1m", gaveUp, nil, 1},
-		"compose":        {"compose up -d --timeout 1m", gaveUp, nil, 1},
-		"deploy":         {"deploy --timeout 1s", waited, nil, 1},
-		"silent machine": {"compose up --timeout 1s", waited, []string{"m2"}, 1},
-		"old failures":   {"compose up --timeout 1s", waited, nil, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
+func TestOnlyDeployWaitsForAMissingImage(t *testing.T) {
+	for line, needsImages := range map[string]bool{"apply --wait": true, "compose up -d": true, "deploy": false} {
+		t.Run(line, func(t *testing.T) {
 			t.Parallel()
-			var failures atomic.Uint32
 			f := taker(new(*apiv1.ApplyRequest))
-			f.why = func(*apiv1.WhyRequest) (*apiv1.WhyResponse, error) { return &apiv1.WhyResponse{Sentence: waited}, nil }
 			f.status = func(*apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
-				step := &apiv1.StepStatus{State: "retrying", Code: api.ImageNotFound, Message: "no such image", Failures: 3 + failures.Add(c.failures)}
-				object := &apiv1.Object{Key: web(), Fields: api.Fields{"spec.containers.app.image": api.Str("localhost/hello:1")}}
-				return &apiv1.StatusResponse{
-					Objects: []*apiv1.ObjectState{{Object: object, Steps: []*apiv1.StepStatus{step}}}, View: &apiv1.View{Unreachable: c.unreachable},
-				}, nil
+				return &apiv1.StatusResponse{Objects: []*apiv1.ObjectState{{Object: &apiv1.Object{Key: web()}}}}, nil
 			}
-			f.typing(t, c.line+" -f -", webYAML).wantErr(t, exit.Error, c.want)
+			f.judge = func(req *apiv1.JudgeRequest) (*apiv1.JudgeResponse, error) {
+				return &apiv1.JudgeResponse{State: "failed", Reason: fmt.Sprint("needs images: ", req.GetNeedsImages())}, nil
+			}
+			f.typing(t, line+" -f -", webYAML).wantErr(t, exit.Error, fmt.Sprint("needs images: ", needsImages))
 		})
 	}
 }

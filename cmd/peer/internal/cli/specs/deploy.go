@@ -26,7 +26,8 @@ const deployHelp = "Build the images of a Compose file or a Dockerfile, send the
 	"awaited. The cluster watches for another minute, and after an interruption it finishes the rollout or goes back.\n\n" +
 	"It fails if a container fails three times in a row (for a minute, if several services change), a job fails, or a\n" +
 	"deployment rejects its revision. A missing image may be loaded or pushed until --timeout; `peer compose up` fails\n" +
-	"after three attempts to get it.\n\n" +
+	"after three attempts to get it. It exits with 8, and undoes nothing, if another change replaces this one, or if only\n" +
+	"silent machines hold it up until --timeout.\n\n" +
 	"After a failure, all changed objects go back, and new ones stay. None goes back if a job of the deploy has succeeded or\n" +
 	"still runs, if a new image has started in a workload whose spec.rollback is 0s, as by default with volumes, or if\n" +
 	"someone has changed one of them since. The command then says what runs which revision, and how to go back.\n\n" +
