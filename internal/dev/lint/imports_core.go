@@ -37,6 +37,7 @@ func userRules() []Rule {
 			Of:        "deploy",
 			Libraries: slices.Concat(registry, []string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}),
 			Own: []string{
+				"internal/spec/verdict",
 				"api", "api/v1", "client", "client/text", "compose", "internal/data/preflight", "internal/spec/forkinfo", "kinds/...",
 			},
 		},

@@ -87,6 +87,7 @@ func daemonPartRules() []Rule {
 func serverRules() []Rule {
 	return []Rule{
 		{Of: "server", Libraries: wire, Own: []string{
+			"internal/spec/verdict",
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login",
 			"internal/auth/podsocket", "internal/auth/trail", "internal/auth/users", "internal/data/backups",
 			"internal/data/loss/inquiry", "internal/data/rollback", "internal/data/snapshots", "internal/diagnose/explain",

@@ -148,9 +148,10 @@ func dataRules() []Rule {
 			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
 			"peer/engine", "peer/registry", "internal/spec/update",
 		}},
+		{Of: "internal/spec/verdict"},
 		{Of: "internal/data/order", Own: []string{"api", "crdt"}},
 		{Of: "internal/data/project", Own: []string{
-			"internal/data/order",
+			"internal/data/order", "internal/spec/verdict",
 			"api", "crdt", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
 			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},
