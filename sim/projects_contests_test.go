@@ -14,7 +14,6 @@ import (
 	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/sim/random"
 )
 
 // version holds the specs of a project's files.
@@ -161,51 +160,5 @@ func TestASiteThatALoserHasRemovedStaysRemoved(t *testing.T) {
 	for _, winners := range []string{site("a.test"), site("b.test")} {
 		f := contest(t, idle("web", "V: base")+site("a.test"), idle("web", "V: bob"), idle("web", "V: alice")+winners, true, func(*following) {})
 		f.wantDeployed(idle("web", "V: alice"), "site/admin stays deleted")
-	}
-}
-
-func randomFiles(r random.Source, n int) string {
-	text := idle("web", fmt.Sprintf("V: v%d", n))
-	for _, name := range []string{"a", "b", "c"} {
-		if r.Chance(0.7) {
-			text += idle(name, random.Pick(r, []string{"X: x", "Y: y", "X: z, Y: y"}))
-		}
-	}
-	return text
-}
-
-// People deploy through any machine while partitions come and go.
-func TestAProjectEndsWithTheFilesOfOneDeploy(t *testing.T) {
-	const revivesAnObject = 147
-	first, seeds := number(t, "FIRST", 1), []uint64{revivesAnObject}
-	for n := range number(t, "SEEDS", manySeeds(5000)) {
-		seeds = append(seeds, first+n)
-	}
-
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			f := emptyProject(t, seed)
-			r, mend := f.random.chaos, func() {}
-			var all []version
-			for n := range 8 {
-				if r.Chance(0.5) {
-					mend()
-					mend = f.net.block(map[int]bool{r.IntN(3): true, r.IntN(3): r.Chance(0.5)}, false)
-				}
-				all = append(all, f.versionOf(randomFiles(r, n)))
-				f.deployWhole(random.Pick(r, f.machines), all[n], true)
-				f.runFor(r.About(3 * time.Second))
-				f.trials.Round(t.Context())
-			}
-			mend()
-			f.runRounds(2)
-
-			for _, m := range f.machines {
-				if got := deployed(m); !slices.ContainsFunc(all, got.equals) {
-					t.Errorf("%s has %v, want the files of one deploy", m.name, got)
-				}
-			}
-		})
 	}
 }

@@ -29,11 +29,8 @@ func Standing(c *peer.Core, of Rollout, p Patience) Verdict {
 		return judge(c, workloadsOf(c, of.Workloads, nil, stampOf(of.Since)), of.Since, p)
 	}
 
-	if namespace := r.namespace(); namespace != "" {
-		if winner := Winners(c, namespace)[of.Set]; winner != "" {
-			const format = "change set %s was written at the same time, and has won; see `peer history project/%s`"
-			return Verdict{State: verdict.Superseded, Reason: fmt.Sprintf(format, winner, namespace)}
-		}
+	if v, isContested := r.contested(c, p); isContested {
+		return v
 	}
 	if end := r.End(c); verdict.State(end.Outcome).HasFailed() {
 		return Verdict{State: verdict.State(end.Outcome), Reason: end.Detail}
@@ -43,6 +40,25 @@ func Standing(c *peer.Core, of Rollout, p Patience) Verdict {
 		return because(verdict.Replaced, key, fmt.Sprintf("a later change has replaced this one; see `peer history %s`", key))
 	}
 	return r.Judge(c, p, of.Workloads...)
+}
+
+// contested returns the verdict on a revision that has lost against a concurrent one, or that is still merged with one.
+func (r Revision) contested(c *peer.Core, p Patience) (v Verdict, isContested bool) {
+	namespace := r.namespace()
+	if namespace == "" {
+		return v, false
+	}
+
+	switch winner := Winners(c, namespace)[r.Set]; {
+	case winner != "":
+		const format = "change set %s was written at the same time, and has won; see `peer history project/%s`"
+		return Verdict{State: verdict.Superseded, Reason: fmt.Sprintf(format, winner, namespace)}, true
+	case peer.OrderOf(c, namespace).IsSettled():
+		return v, false
+	case p.Limit > 0 && p.Idle > p.Limit:
+		return because(verdict.Unconfirmed, r.Parts[0].Key, "it is merged with a concurrent change until the voters settle that"), true
+	}
+	return Verdict{State: verdict.Waiting}, true
 }
 
 // isOverwritten reports whether the object no longer has a value that the change gave its spec.
