@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -82,7 +83,7 @@ type object struct {
 	deleting bool
 }
 
-// objects returns the objects of a kind as a machine has them, by name.
+// objects returns the objects of a kind as a machine has them, by name. Outside the default namespace, that is NAMESPACE/NAME.
 func (c *cluster) objects(ctx context.Context, machine int, kind string) (map[string]object, error) {
 	got, err := c.clients[machine].Get(ctx, &apiv1.GetRequest{Kind: kind})
 	if err != nil {
@@ -93,7 +94,8 @@ func (c *cluster) objects(ctx context.Context, machine int, kind string) (map[st
 	for _, o := range got.GetObjects() {
 		fields := api.Fields(o.GetFields()).Clone()
 		maps.Copy(fields, o.GetStatus())
-		all[o.GetKey().GetName()] = object{fields, o.GetId(), o.GetDeleting()}
+		name := strings.TrimPrefix(path.Join(o.GetKey().GetNamespace(), o.GetKey().GetName()), api.DefaultNamespace+"/")
+		all[name] = object{fields, o.GetId(), o.GetDeleting()}
 	}
 	return all, nil
 }
@@ -108,6 +110,12 @@ func (c *cluster) visit(machine int, app, method, path string, patience time.Dur
 		return conn, err
 	}
 	return fetch(dial, method, "http://"+app+".storm.test"+path, patience)
+}
+
+// rows returns the rows that an app has stored.
+func (c *cluster) rows(app string) ([]string, error) {
+	text, err := c.visit(1, app, http.MethodGet, "/rows", callLimit)
+	return strings.Fields(text), err
 }
 
 // metrics returns the metrics of a machine's peer.

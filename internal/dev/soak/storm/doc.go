@@ -10,6 +10,15 @@
 // and row, and without leftovers or growth. Documented limits don't count: rows that a failover or a rollback with data sets aside,
 // and conflicts between people's edits.
 //
+// The exit codes of commands must fit their results:
+//
+//   - Two people deploy one project through different machines (deploys.go). After exit code 0, both of its apps have run that
+//     version, and no earlier one is in force. Without a fault, only a deploy that another has replaced may fail. At rest, the project
+//     has the specs of exactly one version, or is reported as mixed.
+//   - A fork of the project lasts as long as each successful command has said, and its end deletes nothing else (forks.go).
+//   - After a successful rollback with data, a row from after the snapshot is gone (restores.go).
+//   - A job starts at most once for each scheduled time, and a run that has succeeded stays so (runs.go).
+//
 // With -short, failovers are quick, and leases short.
 //
 // Each step is printed as a line that begins with "step". The flag -schedule runs the steps of such a file instead, so delete lines to

@@ -30,22 +30,25 @@ type judge struct {
 
 // round reports what is broken after a round. It returns whether the cluster has come to rest, so that another round makes sense.
 func (j *judge) round(ctx context.Context, number int, began time.Time) bool {
-	healed := time.Now()
+	healed, succeeded := time.Now(), j.successes.names()
 	unrest := j.awaitRest(ctx)
 	if ctx.Err() != nil {
 		return false
 	}
-	j.visitors.judgeRequests(j.timeline(began.Add(-restWithin)))
+	past := j.timeline(began.Add(-restWithin))
+	j.visitors.judgeRequests(past)
 	if unrest != nil {
 		j.report.breach("round %d has not come to rest: %v", number, unrest)
 		return false
 	}
 	j.report.say("round %d is at rest after %s", number, time.Since(healed).Round(time.Second))
 
-	for _, app := range writers {
-		j.visitors.judgeRows(app)
+	checks := []func(context.Context) error{
+		func(ctx context.Context) error { return j.judgeDeploys(ctx, past, began) },
+		func(ctx context.Context) error { return j.judgeRuns(ctx, succeeded) },
+		j.judgeData, j.judgeForks, j.records, j.leftovers, j.resources,
 	}
-	for _, check := range []func(context.Context) error{j.records, j.leftovers, j.resources} {
+	for _, check := range checks {
 		if err := within(ctx, check); err != nil {
 			j.report.breach("after round %d: %v", number, err)
 		}
@@ -61,10 +64,13 @@ func within(ctx context.Context, check func(context.Context) error) error {
 
 // awaitRest returns nil once all is in order, or else what is still wrong in the end.
 func (j *judge) awaitRest(ctx context.Context) error {
+	checks := []func(context.Context) error{
+		j.agreement, j.tidy, j.settleProject, j.forksEnded, j.states, j.containers, j.wholeProject, j.answers, j.problems,
+	}
 	said := ""
 	for began := time.Now(); ; {
 		var wrong error
-		for _, check := range []func(context.Context) error{j.agreement, j.tidy, j.states, j.containers, j.answers, j.problems} {
+		for _, check := range checks {
 			if wrong == nil {
 				wrong = within(ctx, check)
 			}
@@ -183,7 +189,7 @@ func (j *judge) problems(ctx context.Context) error {
 	})
 }
 
-// containers checks that exactly the wanted containers run, with the newest settings.
+// containers checks that exactly the wanted containers run outside the project, with the newest settings.
 func (j *judge) containers(ctx context.Context) error {
 	key, hidden := j.peer(1, "", "secret", "reveal", "cookies", "key")
 	configs, noConfigs := j.objects(ctx, 1, "Config")
@@ -192,17 +198,15 @@ func (j *judge) containers(ctx context.Context) error {
 		return err
 	}
 
-	for app, o := range apps {
+	for _, app := range deployments {
+		o := apps[app]
 		replicas := max(int(o.Int("spec.replicas")), 1)
 		if app == "agent" {
 			replicas = machines
 		}
 		want := fmt.Sprint(o.String("spec.containers.app.env.VERSION"), " ", key, " ", configs["mood"].String("spec.values.mood"))
 
-		var got []string
-		for _, p := range j.witness.running(app) {
-			got = append(got, p.settings)
-		}
+		got := j.witness.settings(app)
 		isAsleep := app == "wiki" && len(got) == 0
 		if !isAsleep && !slices.Equal(got, slices.Repeat([]string{want}, replicas)) {
 			return fmt.Errorf("%s should run %d times with %q, and runs with %q", app, replicas, want, got)
@@ -243,7 +247,7 @@ func (j *judge) records(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, note := range j.acknowledged() {
+		for _, note := range j.applied.all() {
 			if !slices.ContainsFunc(history.GetEntries(), func(e *apiv1.HistoryEntry) bool { return e.GetMessage() == note }) {
 				j.report.breach("the history of m%d lacks %s", m, note)
 			}

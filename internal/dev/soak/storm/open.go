@@ -54,12 +54,15 @@ func open(ctx context.Context, o options, seed uint64, evidence string) (s *stor
 	if !s.apply(1, strings.Join(s.firstSpecs(), "\n---\n")) {
 		return nil, closeStorm, errors.New("the apps can't be applied")
 	}
+	if !s.deploy(1) {
+		return nil, closeStorm, errors.New("the project can't be deployed")
+	}
 	return s, closeStorm, nil
 }
 
 func newStorm(c *cluster, seed uint64, r *report, socket string) *storm {
 	v := &visitors{cluster: c, report: r, rows: map[string]map[string]time.Time{}, undone: map[string]time.Time{}}
-	for _, app := range writers {
+	for _, app := range withData {
 		v.rows[app] = map[string]time.Time{}
 	}
 
@@ -106,10 +109,11 @@ func buildImage(ctx context.Context, dir string) (archive string, err error) {
 	return file.Name(), errors.Join(err, file.Close())
 }
 
-// watch starts the visitors, and follows the specs, until the context ends.
+// watch starts the visitors, and follows the specs and the job, until the context ends.
 func (s *storm) watch(ctx context.Context) {
 	for _, m := range allMachines() {
 		go s.watchSpecs(ctx, m)
+		go s.watchRuns(ctx, m)
 		for _, app := range served {
 			go s.visitors.send(ctx, m, app)
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"starling.dev/starling/lab"
 )
@@ -26,7 +25,12 @@ func operations() []kind {
 		{name: "drain", weight: 4, run: typing("machine drain {machine}", "machine resume {machine}"), harm: restarts(writersThere)},
 		{name: "balance", weight: 2, run: typing("machine balance"), harm: restarts(allWriters)},
 		{name: "move", weight: 4, run: move, only: writers, harm: restarts(theWriter)},
-		{name: "with_data", weight: 2, run: rollBackWithData, only: []string{"notes", "orders"}, harm: restarts(theWriter)},
+		{
+			name: "with_data", weight: 3, run: rollBackWithData, only: []string{"notes", "orders"}, harm: restarts(theWriter),
+			breaks: func(st step) string { return "snapshot of " + st.app }, // a second rollback would undo the first
+		},
+		{name: "deploy", weight: 4, run: deployTwice},
+		{name: "fork", weight: 2, run: forkProject},
 		{name: "rotate", weight: 1, run: typing("secret rotate cookies key"), harm: restarts(allWriters)},
 		{name: "configure", weight: 1, run: configure, harm: restarts(allWriters)},
 		{name: "label", weight: 1, run: typing("machine label {machine} rack=r{count}")},
@@ -45,7 +49,7 @@ func typing(commands ...string) func(*storm, step) {
 			if i > 0 {
 				s.hold(st.hold / 2)
 			}
-			if _, ok := s.command(st.other, "", strings.Fields(words.Replace(command))...); !ok {
+			if !s.command(st.other, "", strings.Fields(words.Replace(command))...).succeeded() {
 				return
 			}
 		}
@@ -68,28 +72,17 @@ func tryRevision(f flaw) func(*storm, step) {
 // move moves a volume. A request that can't be met stays, and restarts the app whenever it can, so the step ends by cancelling it.
 func move(s *storm, st step) {
 	volume := st.app + "-0-data"
-	if _, ok := s.command(st.other, "", "volume", "move", volume, lab.Name(st.other)); !ok {
+	if !s.command(st.other, "", "volume", "move", volume, lab.Name(st.other)).succeeded() {
 		s.hold(st.hold / 2)
 		s.command(st.other, "", "volume", "cancel", volume)
 	}
 }
 
 func deleteApp(s *storm, st step) {
-	if _, ok := s.command(st.machine, "", "delete", "deployment/"+st.app); ok {
+	if s.command(st.machine, "", "delete", "deployment/"+st.app).succeeded() {
 		s.hold(st.hold / 3)
 		change(s, st)
 	}
-}
-
-func rollBackWithData(s *storm, st step) {
-	began := time.Now().Add(-patience) // an answer may arrive that long after its write
-	if !s.apply(st.machine, s.workload(st.app, s.numbers.Add(1), flawless), "--snapshot") {
-		return
-	}
-
-	s.hold(st.hold / 3)
-	s.visitors.mayLoseRows(st.app, began)
-	s.command(st.machine, "", "rollback", "deployment/"+st.app, "--with-data", "--yes")
 }
 
 // rejoin makes a machine leave with all its data, and join as a new one when the round ends.
@@ -115,9 +108,9 @@ func rejoin(s *storm, st step) {
 	s.boot(m)
 }
 
-// leavesOnlyOldData reports whether a machine has refused to leave only because of snapshots and of data that is set aside.
+// leavesOnlyOldData reports whether a machine has refused to leave only because of snapshots, and of data that is set aside or deleted.
 func leavesOnlyOldData(said string) bool {
 	left := regexp.MustCompile(`--purge erases \S+: ([^,]*),`).FindAllStringSubmatch(said, -1)
-	old := []string{"data that was set aside", "a snapshot", "the discarded data"}
+	old := []string{"data that was set aside", "a snapshot", "the discarded data", "the deleted data"}
 	return len(left) > 0 && !slices.ContainsFunc(left, func(match []string) bool { return !slices.Contains(old, match[1]) })
 }

@@ -125,6 +125,14 @@ func (t timeline) reaches(c cause, app string, machine int) bool {
 	return c.reach == everyone
 }
 
+// isDisturbed reports whether a fault or a drain may have held up a command.
+func (t timeline) isDisturbed(began, ended time.Time) bool {
+	return slices.ContainsFunc(t.causes, func(c cause) bool {
+		concernsMachines := c.delays || c.reach == theMachine || c.reach == writersThere
+		return concernsMachines && c.began.Before(ended) && began.Before(t.until(c))
+	})
+}
+
 // explain returns a cause for which a request may fail, or false.
 func (t timeline) explain(r request) (cause, bool) {
 	i := slices.IndexFunc(t.causes, func(c cause) bool {

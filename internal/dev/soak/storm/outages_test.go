@@ -3,11 +3,9 @@ package main
 import (
 	"slices"
 	"testing"
-	"time"
 )
 
 func TestAFailedRequestNeedsACauseThatReachesIt(t *testing.T) {
-	at := func(second int) time.Time { return time.Unix(1e9+int64(second), 0) }
 	did := func(name, app string, machine, from, to int) cause {
 		k, _ := kindOf(name)
 		return cause{harm: k.harm, app: app, machine: machine, began: at(from), ended: at(to)}

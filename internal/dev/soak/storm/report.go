@@ -46,6 +46,15 @@ func (r *report) breach(format string, args ...any) {
 	}
 }
 
+// breachIf reports each error that is not nil as a broken promise.
+func (r *report) breachIf(errs ...error) {
+	for _, err := range errs {
+		if err != nil {
+			r.breach("%v", err)
+		}
+	}
+}
+
 func (r *report) broken() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -79,7 +79,7 @@ func draw(seed uint64, round int) (steps []step) {
 			steps = append(steps, s)
 		}
 	}
-	add(operations(), 14)
+	add(operations(), 17)
 	add(faults(), dice.IntN(7)) // in a round with few, little excuses a failed request
 
 	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })

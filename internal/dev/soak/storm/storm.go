@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,10 +30,17 @@ type storm struct {
 	// containerd is locked while it is down, or needed.
 	containerd sync.Mutex
 
-	mu     sync.Mutex // guards the fields below
+	// applied holds the notes of all acknowledged applies and deploys.
+	applied journal[string]
+	// These hold what the commands and the job have reported, for the judge.
+	exits     journal[exitKind]
+	deploys   journal[deploy]
+	forks     journal[forkPromise]
+	restores  journal[restore]
+	successes successes
+
+	mu     sync.Mutex // guards causes
 	causes []*cause
-	// applied holds the notes of all acknowledged applies.
-	applied []string
 }
 
 // play runs the steps of a round, and returns when all have been undone.
@@ -121,40 +127,14 @@ func (s *storm) timeline(since time.Time) timeline {
 	return t
 }
 
-// command runs a command at a machine, or at another one if its peer is down.
-func (s *storm) command(machine int, input string, args ...string) (said string, ok bool) {
-	candidates := append([]int{machine}, allMachines()...)
-	machine = candidates[max(slices.IndexFunc(candidates, func(m int) bool { return s.PID(m) != 0 }), 0)]
-
-	said, err := s.peer(machine, input, args...)
-	s.report.say("m%d$ %s: %s", machine, strings.Join(args, " "), outcome(said, err))
-	return said, err == nil
-}
-
-// outcome returns the beginning of a command's output in one line.
-func outcome(said string, err error) string {
-	if err != nil {
-		said = "FAILED: " + said
-	}
-	return fmt.Sprintf("%.300s", strings.ReplaceAll(said, "\n", " | "))
-}
-
 // apply applies specs, and reports whether that was acknowledged.
 func (s *storm) apply(machine int, specs string, flags ...string) bool {
 	note := fmt.Sprint("apply-", s.numbers.Add(1))
-	_, ok := s.command(machine, specs, append([]string{"apply", "-f", "-", "-m", note}, flags...)...)
-	if ok {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.applied = append(s.applied, note)
+	done := s.command(machine, specs, append([]string{"apply", "-f", "-", "-m", note}, flags...)...)
+	if done.succeeded() {
+		s.applied.add(note)
 	}
-	return ok
-}
-
-func (s *storm) acknowledged() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.applied)
+	return done.succeeded()
 }
 
 func isBad(deployment api.Fields) bool {

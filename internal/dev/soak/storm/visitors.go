@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -62,12 +61,20 @@ func (v *visitors) visit(machine int, app, row string) {
 		v.report.breach("the site of %s on m%d has led to %s", app, machine, answer)
 	}
 
+	if err == nil && writes {
+		v.expectRow(app, row)
+	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.requests = append(v.requests, r)
-	if err == nil && writes {
-		v.rows[app][row] = r.ended
-	}
+}
+
+// expectRow records that an app has just acknowledged a row.
+func (v *visitors) expectRow(app, row string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.rows[app][row] = time.Now()
 }
 
 func (v *visitors) mayLoseRows(app string, since time.Time) {
@@ -110,20 +117,15 @@ func (v *visitors) judgeRequests(t timeline) {
 	}
 }
 
-// judgeRows checks that an app has its acknowledged rows.
-func (v *visitors) judgeRows(app string) {
+// judgeRows checks that the rows that an app has kept include the acknowledged ones.
+func (v *visitors) judgeRows(app string, kept []string) {
 	v.mu.Lock()
 	lost := maps.Clone(v.rows[app])
 	undone, isUndone := v.undone[app]
 	delete(v.undone, app)
 	v.mu.Unlock()
 
-	kept, err := v.cluster.visit(1, app, http.MethodGet, "/rows", callLimit)
-	if err != nil {
-		v.report.breach("the rows of %s can't be read: %v", app, err)
-		return
-	}
-	for _, row := range strings.Fields(kept) {
+	for _, row := range kept {
 		delete(lost, row)
 	}
 	if len(lost) == 0 {

@@ -107,18 +107,18 @@ func (w *witness) identify(link *net.UnixConn) (process, error) {
 	return process{pid: int(peer.Pid), machine: machine, host: words[0], app: words[1], settings: words[2], began: time.Now(), link: link}, err
 }
 
-// admit adds a process, and returns its index. No writer may run twice at once, and no run of the job may start twice.
+// admit adds a process, and returns its index. No writer may run twice at once, and no scheduled time of the job may start twice.
 func (w *witness) admit(p process) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, other := range w.processes {
 		switch {
 		case other.app != p.app:
-		case p.app == "tick" && other.host == p.host:
-			w.report.breach("the job's run %s has started twice", p.host)
+		case p.app == "tick" && scheduledTime(other.host) == scheduledTime(p.host):
+			w.report.breach("the job's run %s has started twice, on m%d and on m%d", scheduledTime(p.host), other.machine, p.machine)
 		case p.app == "orders" && other.machine != p.machine:
 			other.link.Write([]byte{1}) // it may be frozen until its kill, so only an echo shows that it runs
-		case slices.Contains(writers, p.app) && other.runs():
+		case slices.Contains(withData, p.app) && other.runs():
 			w.report.breach("%s has started on m%d while it ran on m%d", p.app, p.machine, other.machine)
 		}
 	}
@@ -139,6 +139,14 @@ func (w *witness) all() []process {
 // running returns the living processes of an app, oldest first.
 func (w *witness) running(app string) []process {
 	return slices.DeleteFunc(w.all(), func(p process) bool { return p.app != app || !p.runs() })
+}
+
+// settings returns those of each living process of an app.
+func (w *witness) settings(app string) (list []string) {
+	for _, p := range w.running(app) {
+		list = append(list, p.settings)
+	}
+	return list
 }
 
 // lastMachine returns where an app has last started.

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	dataDir  = "/data"
-	rowsFile = dataDir + "/rows"
+	witnessDir = "/witness"
+	dataDir    = "/data"
+	rowsFile   = dataDir + "/rows"
 	// closing is how long a program with data takes to stop, like a database.
 	closing = 3 * time.Second
 )
@@ -54,7 +55,7 @@ func reach(names []string) error {
 
 // report tells the witness who runs here, and waits until it has taken note. The connection must stay open.
 func report(app string) (net.Conn, error) {
-	witness, err := net.Dial("unix", "/witness/socket")
+	witness, err := net.Dial("unix", witnessDir+"/socket")
 	if err != nil {
 		return nil, err
 	}
@@ -69,12 +70,14 @@ func serve(app string, unready bool) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 
-	witness, err := report(app)
-	if err != nil || app == "tick" {
-		return err
+	if _, err := os.Stat(witnessDir); err == nil { // a fork gets no directory of the machine
+		witness, err := report(app)
+		if err != nil || app == "tick" {
+			return err
+		}
+		defer witness.Close()
+		go io.Copy(witness, witness) // the echo tells the witness that this process is not frozen
 	}
-	defer witness.Close()
-	go io.Copy(witness, witness) // the echo tells the witness that this process is not frozen
 
 	rows, err := openRows()
 	if err != nil {
