@@ -71,7 +71,7 @@ func (j *judge) forksEnded(ctx context.Context) error {
 
 // judgeForks compares the ends of the forks with the commands that have succeeded.
 func (j *judge) judgeForks(ctx context.Context) error {
-	history, err := j.clients[1].History(ctx, &apiv1.HistoryRequest{By: []string{forks.Author}})
+	history, err := j.clients[1].History(ctx, &apiv1.HistoryRequest{By: []string{"user:" + forks.Author}})
 	if err != nil {
 		return err
 	}
