@@ -94,7 +94,7 @@ func (c *cluster) inNetwork(machine, pods int, addresses []string) (list []strin
 		list = append(list, fmt.Sprintf("%d links for %d pods", links, pods))
 	}
 
-	network = withoutExpiring(network)
+	network = withoutMasks(withoutExpiring(network))
 	cluster := strings.Join(strings.Split(slices.Max(addresses), ":")[:3], ":")
 	isOfMachine := regexp.MustCompile(`/|:0:1$|:0:ffff$`) // ranges, and the machines' own addresses
 	for _, address := range regexp.MustCompile(cluster+`:[0-9a-f:/]+`).FindAllString(network, -1) {
@@ -109,6 +109,11 @@ func (c *cluster) inNetwork(machine, pods int, addresses []string) (list []strin
 // connection outlasts its pod by up to two minutes, which is longer than a round.
 func withoutExpiring(ruleset string) string {
 	return regexp.MustCompile(`[0-9a-f:]+( \. \S+)+( timeout \w+)? expires \w+`).ReplaceAllString(ruleset, "")
+}
+
+// withoutMasks removes the comparisons under a mask from a listing of nft. Their values only look like addresses.
+func withoutMasks(ruleset string) string {
+	return regexp.MustCompile(`& [0-9a-f:]+ == [0-9a-f:]+`).ReplaceAllString(ruleset, "")
 }
 
 // unlistedData returns the directories, images and mounts of a machine's volumes that `peer volume ls` does not explain.
