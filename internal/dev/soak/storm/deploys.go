@@ -142,7 +142,8 @@ func (p projectState) check(d deploy) error {
 		if wasReplaced || p.isDisturbed(d.began, d.ended) {
 			return nil
 		}
-		return fmt.Errorf("nothing explains why the deploy of version %s has exited with %d; version %s is in force", d.version, d.code, p.version)
+		const format = "nothing explains why the deploy of version %s has exited with %d; version %s is in force"
+		return fmt.Errorf(format, d.version, d.code, p.version)
 	}
 
 	for _, app := range projectApps {

@@ -48,7 +48,7 @@ func (s *storm) fork(machine int, name string, lifetime time.Duration) bool {
 // forkOf returns the fork that a key belongs to, or "".
 func forkOf(key *apiv1.Key) string {
 	name := key.GetNamespace()
-	if key.GetKind() == "Namespace" {
+	if name == "" { // a Namespace is in none
 		name = key.GetName()
 	}
 	if !strings.HasPrefix(name, forkPrefix) {

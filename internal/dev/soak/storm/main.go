@@ -104,7 +104,7 @@ func runSeed(ctx context.Context, o options, seed uint64) (err error) {
 	}
 	s.keepEvidence(evidence)
 
-	s.report.say("%d runs of the job have succeeded; the commands have exited so often: %s", len(s.successes.names()), countExits(s.exits.all()))
+	s.report.say("%d runs of the job have succeeded; the exit codes: %s", len(s.successes.names()), countExits(s.exits.all()))
 	total := s.visitors.total
 	s.report.say("seed %d: %d rounds in %s; of %d requests, %d have failed, and nothing would have excused %d; the evidence is in %s",
 		seed, rounds, time.Since(began).Round(time.Minute), total.sent, total.failed, total.inexcusable, evidence)

@@ -38,7 +38,7 @@ type successes struct {
 	shownBy map[string][]int
 }
 
-// observe records the states that a machine shows now, and returns the successes that it has taken back. A machine that has lost its
+// observe records the states that a machine shows now, and returns the successes that it has revoked. A machine that has lost its
 // latest changes may show such a run as open until it has caught up.
 func (s *successes) observe(machine int, states map[string]string) (wrong []error) {
 	s.mu.Lock()
