@@ -65,7 +65,7 @@ type Step struct {
 	Budget int
 	// Outputs are the field paths that the step owns and writes.
 	Outputs []string
-	// Own is the path of those outputs of an acting step that are kept for each machine that has run it. They never
+	// Own is the path of those outputs of an acting or managing step that are kept for each machine that has run it. They never
 	// compete with another machine's, and remain when the step is undone. Optional.
 	Own string
 	// Portable lists the outputs that remain when the object leaves a machine with the rank member. They may be lies, so no step

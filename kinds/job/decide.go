@@ -18,13 +18,15 @@ type result = workload.Result[status]
 func decide(s state, now time.Time) result {
 	clock := &clock{now: now.Truncate(time.Second)}
 
-	// Which runs have ended? (verdict.go)
-	runs := judgeRuns(s, s.Last.runs(), clock)
+	// Which runs have ended? (successes.go, verdict.go)
+	runs := keepSuccesses(s, s.Last.runs(), clock)
+	runs = judgeRuns(s, runs, clock)
 
 	// Which runs are due? (queue.go)
 	runs = queueRequested(s, runs, clock)
 	runs, times := queueScheduled(s, runs, clock)
 	runs = queueOrphans(s, runs)
+	runs = keepSuccesses(s, runs, clock) // a lost status makes old runs due again
 
 	// Which run works now, and which pods does that take? (restore.go, pods.go)
 	runs = replaceForRestore(s, runs)
@@ -55,7 +57,7 @@ func (c *clock) reached(t time.Time) bool {
 func summarize(s state, runs []run, times timetable, c *clock) status {
 	out := status{
 		Runs: map[string]runStatus{}, Next: times.next, Skipped: times.skipped, Wake: c.wake, FailedAt: s.Last.FailedAt,
-		Digests: s.Images.Store(api.Fields(s.Spec)),
+		Digests: s.Images.Store(api.Fields(s.Spec)), Succeeded: listSuccesses(s, runs),
 		Seen: triggers{
 			Revision: max(s.Revision, s.Last.Seen.Revision), Requests: max(s.Requests, s.Last.Seen.Requests), Schedule: times.schedule,
 		},

@@ -1,6 +1,8 @@
 package job
 
 import (
+	"slices"
+
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
@@ -20,6 +22,7 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) derived {
 		Restore:  workload.RestoreOf(o, c),
 	}
 
+	d.Overruled = slices.ContainsFunc(runsIn(statusOf(o)), successesOf(o).overrules)
 	for _, child := range c.Children(o, loop) {
 		d.Pods[ticketOf(child.Object)] = stateOfPod(child, d.Restore.Pending(), c)
 	}

@@ -32,6 +32,9 @@ const FieldInherited = "lifecycle.inherited"
 // fieldFailed is the time of the last failure of a run.
 const fieldFailed = "status.loops." + loop + ".failed"
 
+// fieldSucceeded has the [successes].
+const fieldSucceeded = "status.loops." + loop + ".succeeded"
+
 // The states of a run.
 const (
 	Queued    = "queued"
@@ -47,8 +50,8 @@ var unused = []string{"spec.restart", "spec.maxRestarts", "spec.volumes", "spec.
 var table = api.Table{
 	Name: "Job", Plural: "jobs", Namespaced: true, RunsToEnd: true, Aliases: []string{"cronjob", "cj"},
 	Doc: "A Job runs pods to their end. Without a schedule, it runs when it is created, and when the spec of its pods changes. " +
-		"The voters let each attempt start once, so it needs a majority of them. It can start twice only if the set of voters changes " +
-		"before any reachable machine has heard of the first start. The pods of the last three runs are kept, with their logs. " +
+		"The voters let each attempt start once, so it needs a majority of them. A run that has succeeded stays a success. " +
+		"The pods of the last three runs are kept, with their logs. " +
 		"All runs keep the digests of the first, until an update, or until a container gets another image or refresh.",
 	Fields: slices.Concat([]api.Field(own), updateFields, podset.Fields(unused...), statusFields),
 	Groups: append(podset.Groups(unused...), []api.Group{
@@ -62,6 +65,8 @@ var table = api.Table{
 		{Path: "status", Doc: "The observed state."},
 		{Path: "status.loops", Doc: "Further fields, by the loop that writes them."},
 		{Path: "status.loops." + loop, Doc: "Further facts about the runs."},
+		{Path: fieldSucceeded, Doc: "The latest successful runs, a map by the machine that has judged them."},
+		{Path: fieldSucceeded + ".*", Key: api.KeyName},
 		{Path: "status.runs", Doc: "The latest runs, by name. That of a scheduled run is its time in UTC."},
 		{Path: "status.runs.*", Key: api.KeyName, Doc: "One run."},
 		{Path: "status.seen", Doc: "The causes of runs that have been handled."},
@@ -129,6 +134,7 @@ var statusFields = []api.Field{
 	{Path: "status.runs.*.exit", Type: api.TypeInt, Owner: loop, Doc: "The exit code of the pod that made it fail."},
 	{Path: "status.runs.*.message", Type: api.TypeString, Owner: loop, Doc: "How far it is, or why it failed."},
 	{Path: fieldFailed, Type: api.TypeTime, Owner: loop, Doc: "When a run last failed."},
+	{Path: fieldSucceeded + ".*", Type: api.TypeStrings, Owner: loop, Doc: "The names of up to 10 runs. They overrule status.runs."},
 	fieldHalted,
 }
 

@@ -20,6 +20,7 @@ func Kind() lifecycle.Kind {
 			Name:     stepRuns,
 			Reads:    codec.Paths[reads](),
 			Outputs:  codec.Paths[status](),
+			Own:      fieldSucceeded,
 			Keep:     keptOverDeletion,
 			Timeout:  7 * 24 * time.Hour,
 			Children: "Pod",
@@ -49,12 +50,13 @@ func keptOverDeletion(out lifecycle.Outputs) lifecycle.Outputs {
 
 // manage implements [lifecycle.Step.Manage].
 func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
-	s := state{Key: in.Key, ID: in.ID, reads: codec.Decode[reads](in.Fields), Last: codec.Decode[status](in.Previous)}
+	s := state{Key: in.Key, ID: in.ID, Executor: in.Machine, reads: codec.Decode[reads](in.Fields), Last: codec.Decode[status](in.Previous)}
 	if s.Isolated {
 		return nil, nil, &lifecycle.Error{Code: api.NoMajority, Wait: true, Message: "no run starts without a majority of the voters"}
 	}
 	if o, exists := v.Cluster().Object(in.Key); exists {
 		s.Images = *imagesOf(o, v.Cluster())
+		s.Succeeded = successesOf(o)
 	}
 	s.KillReason = func(key api.Key) string { return killReason(key, v.Cluster()) }
 	s.StuckPod = func(run string) (api.Key, string, bool) { return stuckPod(in.Key, run, v.Cluster()) }

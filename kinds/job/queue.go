@@ -104,6 +104,7 @@ func misdated(s schedule.Schedule, next, now time.Time) bool {
 }
 
 // queueOrphans adds the runs that have pods, but no record: another executor began them, and its result was overwritten.
+// An outdated one is added as the oldest, and closed, so that its pods are deleted.
 func queueOrphans(s state, runs []run) []run {
 	names := map[string]bool{}
 	for ticket, p := range s.Pods { // sorted below
@@ -113,7 +114,30 @@ func queueOrphans(s state, runs []run) []run {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		runs = enqueue(runs, name, func(run) bool { return false })
+		if isOutdated(runs, name) {
+			runs = slices.Insert(slices.Clone(runs), 0, run{name: name, state: Replaced})
+		} else {
+			runs = enqueue(runs, name, func(run) bool { return false })
+		}
 	}
 	return runs
+}
+
+// isOutdated reports whether a scheduled time has no record, and is so old that its record would have been dropped.
+func isOutdated(runs []run, name string) bool {
+	due, err := time.Parse(scheduledName, name)
+	if err != nil {
+		return false
+	}
+
+	later := 0
+	for _, r := range runs {
+		if r.name == name {
+			return false
+		}
+		if !r.open() && r.started.After(due) {
+			later++
+		}
+	}
+	return later >= keptRuns
 }

@@ -12,7 +12,8 @@ import (
 	"starling.dev/starling/kinds/internal/fields"
 )
 
-// run is one execution of a job. It is open while it is queued or running, and closed for ever after.
+// run is one execution of a job. It is open while it is queued or running, and closed after that.
+// Only an unknown result and a success that another executor has seen change a closed run.
 type run struct {
 	name, state, message string
 	// number is its place in the order of runs, and exit the code of the pod that made it fail.

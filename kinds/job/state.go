@@ -19,11 +19,15 @@ import (
 type state struct {
 	Key api.Key
 	ID  string
+	// Executor is the name of this machine.
+	Executor string
 	reads
 	// Last is the status that the last decision has recorded.
 	Last status
 	// Images are the digests of the revisions. They are no reads, since only a new pod needs them.
 	Images digests.History
+	// Succeeded has the lists of all executors. They are no reads; see [derived.Overruled].
+	Succeeded successes
 
 	// These look up the causes of a failure, for its message. KillReason returns why a pod was killed, or "". StuckPod returns a pod
 	// of a run that can't start, and why.
@@ -54,6 +58,8 @@ type derived struct {
 	Pods map[string]podState `path:"children"`
 	// Alarm is [status.Wake] once that has come, or a scheduled time that a wrong clock has set. It only runs the step.
 	Alarm time.Time `path:"alarm"`
+	// Overruled is true if the status denies a success that an executor has listed. It only runs the step.
+	Overruled bool `path:"overruled"`
 	// Isolated is true if this machine may be cut off. Its pods would compete with those of the others.
 	Isolated bool `path:"isolated"`
 	Restore  workload.Restore
@@ -93,6 +99,8 @@ type status struct {
 	Wake time.Time `path:"status.wake"`
 	// FailedAt is when a run last failed.
 	FailedAt time.Time `path:"status.loops.job.failed"`
+	// Succeeded has only the list of this executor, which the engine stores apart from the other outputs.
+	Succeeded successes `path:"status.loops.job.succeeded"`
 	// Digests are the images that each revision has run.
 	Digests digests.Stored `path:"status.loops.job.digests"`
 	// HaltedFor is the ID of the restore for which all pods have stopped. The volumes wait for it.

@@ -12,6 +12,9 @@ import (
 func judgeRuns(s state, runs []run, c *clock) []run {
 	runs = slices.Clone(runs)
 	for i, r := range runs {
+		if r.state == Failed && r.exit == pod.ExitUnknown && isKnownAgain(s, r) {
+			r.state, r.exit = Running, 0
+		}
 		if r.state == Running {
 			r = judge(s, r, c)
 		}
@@ -21,6 +24,25 @@ func judgeRuns(s state, runs []run, c *clock) []run {
 		runs[i] = r
 	}
 	return runs
+}
+
+// isKnownAgain reports whether the pod with an unknown result has given its name to a double, which had the ticket.
+func isKnownAgain(s state, r run) bool {
+	for _, t := range s.ticketsOf(r.name) {
+		if s.Pods[t].Exit.Value == pod.ExitUnknown {
+			return false
+		}
+	}
+	if s.hasPod(r.name, podActive, podStuck) {
+		return true
+	}
+
+	for i := range s.Spec.Completions() {
+		if _, p := s.lastAttempt(r.name, i); p.Phase != podEnded { // a person may have deleted it
+			return false
+		}
+	}
+	return true
 }
 
 // judge returns a running run with its progress. It succeeds with all completions, and fails with the last attempt at one of them,
@@ -38,7 +60,7 @@ func judge(s state, r run, c *clock) run {
 		}
 	}
 
-	r.message = fmt.Sprintf("%d of %d pods have succeeded", done, completions)
+	r.message = describeProgress(done, completions)
 	switch {
 	case done == completions:
 		r.state = Succeeded
@@ -46,6 +68,10 @@ func judge(s state, r run, c *clock) run {
 		r.state, r.message = Failed, describeTimeout(s, r)
 	}
 	return r
+}
+
+func describeProgress(done, completions int64) string {
+	return fmt.Sprintf("%d of %d pods have succeeded", done, completions)
 }
 
 // describeFailure returns the message of a run whose pod has failed.

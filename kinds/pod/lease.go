@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
@@ -50,6 +51,21 @@ const ExitUnknown = -1
 
 // TicketID returns the ID of the lease that is a pod's ticket.
 func TicketID(podID string) string { return podID + "-ticket" }
+
+// CodeAwaitsName is the code of the step container in a pod that has got its ticket while a double has its name.
+const CodeAwaitsName = api.AlreadyExists
+
+// HasTicket reports whether the results of a pod show that the voters have given it its ticket.
+func HasTicket(o *lifecycle.Object) bool {
+	r := o.Results["container"]
+	return r.Code == CodeAwaitsName || codec.Decode[containerOutputs](r.Outputs).Setting != ""
+}
+
+// ResultUnknown reports whether a pod has ended with [ExitUnknown].
+func ResultUnknown(o *lifecycle.Object) bool {
+	_, code := FailedExit(o.Results["container"].Outputs)
+	return code == ExitUnknown
+}
 
 // setting identifies the machine and the data with which a pod runs. If that changes, its containers would start again.
 // The prefix tells a machine from an earlier one of its name. The hash is stored, so it has to stay one of the flat fields.

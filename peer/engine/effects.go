@@ -35,6 +35,10 @@ type effect struct {
 	Back bool `json:",omitempty"`
 	// Nonce tells the effect from an earlier one that was undone, if it needs a ticket.
 	Nonce uint64 `json:",omitempty"`
+	// Placement is the attempt of the decision that has placed a pod with a ticket here; see [runner.keepsPlace].
+	Placement uint64 `json:",omitempty"`
+	// Announced means that the log shows its ticket; see [runner.keepsDouble].
+	Announced bool `json:",omitempty"`
 }
 
 func newEffects(t *turn.Turn, l *voters.Leases) *effects {
@@ -61,11 +65,12 @@ func (f *effects) put(id, step string, ef effect) {
 	f.byID[id][step] = ef
 }
 
-func (f *effects) note(ref crdt.Ref, id, step string, in lifecycle.Inputs) {
+func (f *effects) note(o *lifecycle.Object, step string, in lifecycle.Inputs) {
 	in.Previous = nil
-	ef := effect{Ref: ref, Inputs: in}
+	id, ef := o.ID, effect{Ref: crdt.Ref(o.Key), Inputs: in}
 	if in.Fields.Has(pod.FieldTicket) {
 		ef.Nonce = cmp.Or(f.byID[id][step].Nonce, f.turn.Random.Uint64())
+		ef.Placement = o.Results[scheduleStep].Attempt
 	}
 	f.lease(id, step, ef)
 	f.keep(id, step, ef)
@@ -130,6 +135,9 @@ func (e *runner) undoOtherIncarnations(t *tracked) {
 	}
 	for _, id := range slices.Sorted(slices.Values(lives)) { // a copy, since the list may shrink meanwhile
 		if t.snap() != nil && t.snap().ID == id {
+			continue
+		}
+		if e.keepsDouble(t, id) {
 			continue
 		}
 		for _, name := range t.kind.Graph.Downward() {

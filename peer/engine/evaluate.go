@@ -50,6 +50,11 @@ func (e *reconciler) evaluate(t *tracked) {
 		e.leave(t)
 		return
 	}
+	e.supervisor.settleTicket(t)
+	if e.runner.keepsPlace(t) {
+		return
+	}
+
 	v, eval := &view{e: e.evaluator}, &e.eval
 	snap := e.evaluator.derive(t, v)
 	e.router.follow(t, v)

@@ -115,7 +115,7 @@ func (e *runner) act(t *tracked, step *lifecycle.Step, run lifecycle.Run) {
 	if run.Undo {
 		a.inputs = e.effects.inputs(t.snap().ID, step.Name, withoutReports(t.snap(), step.Name, run.Inputs))
 	} else if step.Undo != nil {
-		e.effects.note(t.ref, t.snap().ID, step.Name, run.Inputs)
+		e.effects.note(t.snap(), step.Name, run.Inputs)
 	}
 	e.launch(a)
 }

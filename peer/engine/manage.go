@@ -91,8 +91,13 @@ func (e *table) madeBy(t *tracked) string {
 // in the same turn before its result is written, so that a result always describes a state with
 // nothing left to do.
 func (e *supervisor) manage(t *tracked, run lifecycle.Run, v *view) {
+	if e.settleDoubles(t, run.Step) { // a name may have passed to another child
+		e.table.mark(t.ref)
+		return
+	}
+
 	out, children, err := run.Step.Manage(v, run.Inputs)
-	changed := e.settleDoubles(t, run.Step)
+	changed := false
 	for _, child := range children {
 		did, fault := e.writeChild(t, run.Step, child)
 		if fault != nil {
@@ -104,6 +109,9 @@ func (e *supervisor) manage(t *tracked, run lifecycle.Run, v *view) {
 	if changed {
 		e.table.mark(t.ref)
 		return
+	}
+	if run.Step.Own != "" {
+		e.recorder.writeOwn(t, run.Step, out)
 	}
 	e.recorder.write(t, run.Step, e.recorder.outcome(t, run.Step, run.Reads, out, err))
 }
@@ -195,24 +203,6 @@ func (e *supervisor) childOps(t *tracked, child lifecycle.Child, current api.Fie
 		ops = append([]crdt.Op{{Kind: crdt.OpCreate}}, ops...)
 	}
 	return ops
-}
-
-// settleDoubles deletes the children that other executors of this loop created under the same names
-// during a partition. One child holds each name; the others never run.
-func (e *supervisor) settleDoubles(t *tracked, step *lifecycle.Step) (changed bool) {
-	author := e.loopAuthor(t, step)
-	for _, child := range e.table.childrenOf(api.Key(t.ref), t.snap().ID, t.kind.Graph.StepOwner(step.Name)) {
-		holder, ok := e.replica.State().Object(child.ref)
-		if !ok {
-			continue
-		}
-		for _, loser := range holder.Losers() {
-			if loser.Creator == author && e.deleteLife(child.ref, loser.ID, author, "created twice during a partition") {
-				changed = true
-			}
-		}
-	}
-	return changed
 }
 
 // deleteLife deletes one incarnation of a name. It returns false if that does not exist or is already deleted.

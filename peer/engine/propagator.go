@@ -77,6 +77,7 @@ func (e *propagator) refresh(t *tracked) {
 			t.reused = true
 		}
 		t.tries, t.queued, t.feedback, t.othersReleased = nil, nil, nil, false
+		delete(t.adopted, containerStep) // the exits of a pod without the name went unnoticed
 	}
 	e.table.feed.changed(t)
 	e.table.lists[t.ref.Kind] = nil

@@ -70,9 +70,9 @@ func (v *Voting) receiveCopyAsk(from crdt.MachineID, m wire.CopyAsk) {
 	if !slices.Contains(previous.Seats, v.Seat()) || !v.complete() {
 		return
 	}
-	out := wire.Copy{Set: v.id}
+	out, expired := wire.Copy{Set: v.id}, v.expired()
 	for _, key := range slices.Sorted(maps.Keys(v.registers)) {
-		if !v.expired(key) {
+		if !expired[key] {
 			out.Registers = append(out.Registers, wire.Register{Key: key, Acceptor: v.registers[key].Acceptor})
 		}
 	}

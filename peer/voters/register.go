@@ -68,35 +68,41 @@ func (v *Voting) drop(key string) {
 	v.core.Save(registerPrefix+key, nil)
 }
 
-// expired reports whether the lease in a register has ended. Otherwise it would have been renewed
-// here or at most other voters.
-func (v *Voting) expired(key string) bool {
-	return !isDurable(key, v.registers[key]) && v.over(v.registers[key].accepted)
+// expired returns the registers that the next voters don't need: old tickets, and leases that have ended. Otherwise those would have
+// been renewed here or at most other voters.
+func (v *Voting) expired() map[string]bool {
+	first, _ := v.countTickets().kept()
+	keys := map[string]bool{}
+	for key, a := range v.registers { // the order has no effect
+		stays := isDurable(key, a) || (isUsedTicket(key, a) && a.Accepted.Epoch >= first)
+		if !stays && v.over(a.accepted) {
+			keys[key] = true
+		}
+	}
+	return keys
 }
 
 // tidy deletes expired registers. Only a voter that enters a new set may do so: within a set, a
 // deleted promise would be a broken one.
 func (v *Voting) tidy() {
-	for _, key := range slices.Sorted(maps.Keys(v.registers)) {
-		if v.expired(key) {
-			v.drop(key)
-		}
+	for _, key := range slices.Sorted(maps.Keys(v.expired())) {
+		v.drop(key)
 	}
 }
 
 // tidyEvery is the number of new registers after which a voter checks for expired ones.
 const tidyEvery = wire.MaxRegisters / 8
 
-// worn reports whether the voters need a new set: most registers have expired, or a machine used up
-// counters. Counters start over with each set.
+// worn reports whether the voters need a new set: a machine used up counters, which start over with each set, or most registers have
+// expired, or the set has given out many tickets. Those expire together, after as many of later sets.
 func (v *Voting) worn() bool {
-	expired := 0
-	for key := range v.registers {
-		if v.expired(key) {
-			expired++
-		}
+	tickets := v.countTickets()
+	if v.usedUp || tickets[v.set.Epoch] >= keptTickets {
+		return true
 	}
-	return v.usedUp || len(v.registers) >= tidyEvery && expired > len(v.registers)/2
+	_, kept := tickets.kept()
+	others := len(v.registers) - kept
+	return others >= tidyEvery && len(v.expired()) > others/2
 }
 
 // receivePropose answers as a voter. Its promise is durable before the answer leaves. Only voters

@@ -5,7 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -22,8 +25,65 @@ type ticket struct {
 	taken bool
 }
 
+const ticketPrefix = "ticket/"
+
+// keptTickets is the number of later tickets that a voter must hold before it forgets one. A machine that was cut off may ask for
+// a ticket long after its first use.
+const keptTickets = tidyEvery / 2
+
+func isUsedTicket(key string, a *acceptor) bool {
+	return strings.HasPrefix(key, ticketPrefix) && len(a.Value) > 0
+}
+
+// ticketCounts has the number of a voter's used tickets, by the epoch in which they were accepted.
+type ticketCounts map[uint64]int
+
+func (v *Voting) countTickets() ticketCounts {
+	counts := ticketCounts{}
+	for key, a := range v.registers { // the order has no effect
+		if isUsedTicket(key, a) {
+			counts[a.Accepted.Epoch]++
+		}
+	}
+	return counts
+}
+
+// kept returns the first epoch whose tickets must stay, and the number of tickets from that epoch on.
+func (counts ticketCounts) kept() (first uint64, n int) {
+	for _, epoch := range slices.Backward(slices.Sorted(maps.Keys(counts))) {
+		n += counts[epoch]
+		if n >= keptTickets {
+			return epoch, n
+		}
+	}
+	return 0, n
+}
+
+// TicketAnswer is the voters' answer to a request for a ticket.
+type TicketAnswer int
+
+// The answers.
+const (
+	TicketOpen TicketAnswer = iota // none has come since this peer's start
+	TicketGranted
+	TicketTaken
+)
+
+// Answer returns the answer to the request that [Leases.Ticket] has begun.
+func (l *Leases) Answer(id string) TicketAnswer {
+	switch s := l.all[id]; {
+	case s == nil || s.ticket == nil || !s.held:
+		return TicketOpen
+	case s.ticket.taken:
+		return TicketTaken
+	}
+	return TicketGranted
+}
+
 // TicketKey returns the register of the ticket with a name.
-func TicketKey(name string) string { return fmt.Sprintf("ticket/%.8x", sha256.Sum256([]byte(name))) }
+func TicketKey(name string) string {
+	return fmt.Sprintf("%s%.8x", ticketPrefix, sha256.Sum256([]byte(name)))
+}
 
 // Ticket begins to acquire the right to start a pod. Of all requests with one name, only those with the first
 // nonce get it. The nonce 0 ends the request.
