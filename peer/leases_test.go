@@ -42,6 +42,33 @@ func TestRegistersOfEndedLeasesGo(t *testing.T) {
 	}
 }
 
+// TestVotersKeepTheLatestTickets shows that tickets outlast changes of the voters, and still don't fill the registers.
+func TestVotersKeepTheLatestTickets(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(20 * time.Second)
+	const some = wire.MaxRegisters / 16
+	for i := range 5 * some {
+		c.propose(1, fmt.Sprint("ticket/", i))
+		if i%(some/2) == 0 {
+			c.run(20 * time.Second)
+		}
+	}
+	c.run(30 * time.Second)
+	c.remove(1, 3)
+	c.cutOff(3)
+	c.run(30 * time.Second)
+
+	for _, n := range c.cores[:2] {
+		have := 0
+		for key := range n.local {
+			have += strings.Count(key, "register/ticket/")
+		}
+		if n.local[fmt.Sprint("register/ticket/", 4*some)] == nil || have > 4*some {
+			t.Errorf("%s keeps %d tickets, want the latest %d, and %d at most", n.core.turn.Self.Name, have, some, 4*some)
+		}
+	}
+}
+
 // TestLeaseIsGivenBackWithTheNeedForIt shows that a machine releases the lease when an edit changes
 // spec.onLoss from failover to replace.
 func TestLeaseIsGivenBackWithTheNeedForIt(t *testing.T) {

@@ -72,9 +72,9 @@ func (c *checker) open() (invariant int, why string) {
 		return 10, why
 	}
 	if why := discord(c.w); why != "" {
-		return 21, why
+		return 23, why
 	}
-	return 22, crowdedZone(c.w)
+	return 24, crowdedZone(c.w)
 }
 
 // unrest returns why the cluster is not at rest, or "".

@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/sched"
 )
 
-// discord checks invariant 21 in a world with places. It returns two working machines that expect different machines to run a step,
+// discord checks invariant 23 in a world with places. It returns two working machines that expect different machines to run a step,
 // or "".
 func discord(w *World) string {
 	if !w.places.enabled {
@@ -48,7 +48,7 @@ func decidedByExecutor(o engine.Seen, s lifecycle.StepState) bool {
 	return false
 }
 
-// crowdedZone checks invariant 22. It returns a zone with half of the voters although three zones have managers, or "".
+// crowdedZone checks invariant 24. It returns a zone with half of the voters although three zones have managers, or "".
 func crowdedZone(w *World) string {
 	if !w.places.enabled || len(w.broken) > 0 {
 		return ""

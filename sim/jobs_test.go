@@ -238,7 +238,7 @@ func TestAReturningMachineFailsNoRun(t *testing.T) {
 
 // When the machine returns, the others have deleted the pods of the first time, and the voters have changed.
 func TestALongPartitionRepeatsNoRun(t *testing.T) {
-	scheduleSeeds(t, min(manySeeds(100), 100), api.Fields{"spec.retries": "1", "spec.grace": `"5s"`}, func(c *runChecker) {
+	scheduleSeeds(t, 1+manySeeds(300)/10, api.Fields{"spec.retries": "1", "spec.grace": `"5s"`}, func(c *runChecker) {
 		m := cutOffBeforeTheTime(c, 4*time.Minute+20*time.Second)
 		c.w.every(time.Minute, c.w.random.chaos, func() { changeVoters(c.w) })
 		c.w.after(4*time.Minute+15*time.Second, func() {

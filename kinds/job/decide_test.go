@@ -149,6 +149,48 @@ func TestWhatBeginsAndEndsRuns(t *testing.T) {
 	}
 }
 
+func TestASuccessOutlastsTheStatusOfAnotherExecutor(t *testing.T) {
+	active, unknown := podState{Phase: podActive}, endedAgo(pod.ExitUnknown, time.Minute)
+	const old = "20300101t1100"
+
+	for _, tt := range []struct {
+		name, runs, listed string
+		pods               pods
+		want               string
+	}{
+		{"its pod is gone", "a running", "a", nil, "a succeeded"},
+		{"its pod was refused", "a failed", "a", pods{"a-0": unknown}, "a succeeded"},
+		{"its record is lost", "", "a", pods{"a-0": active}, "a succeeded, -a-0"},
+		{"a double has succeeded", "a failed", "", pods{"a-0": endedAgo(0, 0)}, "a succeeded"},
+		{"a double still runs", "a failed", "", pods{"a-0": active}, "a running"},
+		{"there is no double", "a failed", "", pods{"a-0": unknown}, "a failed"},
+		{"a person has deleted the pod", "a failed", "", nil, "a failed"},
+		{
+			"the pod of a time long past", "a succeeded, b succeeded, c succeeded", "", pods{old + "-0": active},
+			old + " replaced, a succeeded, b succeeded, c succeeded, -" + old + "-0",
+		},
+	} {
+		s := jobWith(nil, tt.runs, tt.pods)
+		s.Succeeded = successes{"m2": {tt.listed}}
+		if r := s.Last.Runs["a"]; r.State == Failed {
+			r.Exit = unknown.Exit
+			s.Last.Runs["a"] = r
+		}
+		if got := describeResult(decide(s, now)); got != tt.want {
+			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestAnExecutorListsItsSuccesses(t *testing.T) {
+	s := jobWith(nil, "a succeeded, b running", pods{"b-0": endedAgo(0, 0)})
+	s.Executor, s.Succeeded = "m1", successes{"m2": {"a"}}
+	o := &lifecycle.Object{Results: map[string]lifecycle.Result{"job:m1": {Outputs: codec.Encode(decide(s, now).Status)}}}
+	if got, want := fmt.Sprint(successesOf(o)), "map[m1:[b]]"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
 func TestTheStructsAgreeWithTheTable(t *testing.T) {
 	unlisted := digests.Path(loop) // as in a deployment
 	err := errors.Join(codec.Check[reads](table), codec.Check[status](table, unlisted), codec.CheckOwned[status](table, loop))

@@ -41,7 +41,7 @@ func container() lifecycle.Loop {
 // start carries out the action that [decideStart] chooses.
 func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[containerReads](in.Fields)
-	switch decideStart(startStateOf(h, in, r)) {
+	switch decideStart(startStateOf(ctx, h, in, r)) {
 	case haltForRestore:
 		return nil, halt(ctx, h, in, r.Restore)
 	case keepOutputs:
@@ -65,12 +65,15 @@ func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 	return ensureContainers(ctx, h, in, r)
 }
 
-func startStateOf(h stephost.Host, in lifecycle.Inputs, r containerReads) startState {
+func startStateOf(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) startState {
 	last, hasTicket := codec.Decode[containerOutputs](in.Previous), r.Spec.Parent().HasTicket()
+	_, exit := FailedExit(in.Previous)
+	isHere := func(container string) bool { return h.HasContainer(ctx, in.ID, container) }
 	return startState{
 		Restoring: r.Restore.Pending(), Done: in.Done, Ended: last.ended(r.Spec),
 		HasVolumes: len(r.Volumes) > 0, HasTicket: hasTicket, CanRedeem: h.Has(stephost.Leases),
-		SettingChanged: hasTicket && len(in.Previous) > 0 && last.Setting != setting(h, in.Fields),
+		SettingChanged:   hasTicket && len(in.Previous) > 0 && last.Setting != setting(h, in.Fields),
+		RefusedElsewhere: hasTicket && exit == ExitUnknown && slices.ContainsFunc(r.Spec.Containers().Keys(), isHere),
 	}
 }
 

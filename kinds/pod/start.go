@@ -16,6 +16,8 @@ type startState struct {
 	HasTicket, CanRedeem bool
 	// SettingChanged is true if a pod with a ticket has outputs from another [setting].
 	SettingChanged bool
+	// RefusedElsewhere is true if the outputs are those of another machine that could not start it, while its containers are here.
+	RefusedElsewhere bool
 }
 
 // startAction is the next action of the step container.
@@ -43,6 +45,8 @@ func decideStart(s startState) startAction {
 		return keepOutputs
 	case !s.HasTicket || !s.CanRedeem:
 		return runContainers
+	case s.RefusedElsewhere && !s.HasVolumes:
+		return redeemTicket
 
 	// The voters forget old tickets, so a start that the log knows counts first.
 	case s.SettingChanged && s.Ended:

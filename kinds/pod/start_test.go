@@ -17,6 +17,9 @@ func TestAPodWithATicketStartsAtMostOnce(t *testing.T) {
 		"a start that the log knows":   {startState{HasTicket: true, CanRedeem: true, Done: true}, runContainers},
 		"it ran in another setting":    {startState{HasTicket: true, CanRedeem: true, Done: true, SettingChanged: true}, giveUp},
 		"it ended, and was then moved": {startState{HasTicket: true, CanRedeem: true, Ended: true, SettingChanged: true}, removeEnded},
+		"it runs here, and was refused elsewhere": {
+			startState{HasTicket: true, CanRedeem: true, Ended: true, SettingChanged: true, RefusedElsewhere: true}, redeemTicket,
+		},
 		"it ended, and stays": {
 			startState{HasTicket: true, CanRedeem: true, Done: true, Ended: true, SettingChanged: true}, keepOutputs,
 		},

@@ -124,7 +124,10 @@ func (JobStatusLoopsJob) Root() string { return "status.loops.job" }
 
 func (v JobStatusLoopsJob) Failed() time.Time { return api.Fields(v).Time("status.loops.job.failed") }
 func (v JobStatusLoopsJob) HasFailed() bool   { return api.Fields(v).Has("status.loops.job.failed") }
-func (v JobStatusLoopsJob) Halted() string    { return api.Fields(v).String("status.loops.job.halted") }
-func (v JobStatusLoopsJob) HasHalted() bool   { return api.Fields(v).Has("status.loops.job.halted") }
+func (v JobStatusLoopsJob) Succeeded() Map[[]string] {
+	return Map[[]string]{api.Fields(v), "status.loops.job.succeeded", api.Fields.Strings}
+}
+func (v JobStatusLoopsJob) Halted() string  { return api.Fields(v).String("status.loops.job.halted") }
+func (v JobStatusLoopsJob) HasHalted() bool { return api.Fields(v).Has("status.loops.job.halted") }
 
 func (v JobSpec) Pod() PodSpec { return PodSpec(v) }
