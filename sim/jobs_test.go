@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -241,14 +242,15 @@ func TestALongPartitionRepeatsNoRun(t *testing.T) {
 	scheduleSeeds(t, 1+manySeeds(300)/10, api.Fields{"spec.retries": "1", "spec.grace": `"5s"`}, func(c *runChecker) {
 		m := cutOffBeforeTheTime(c, 4*time.Minute+20*time.Second)
 		c.w.every(time.Minute, c.w.random.chaos, func() { changeVoters(c.w) })
-		c.w.after(4*time.Minute+15*time.Second, func() {
-			m.kill()
-			m.start()
-		})
+		c.runUntil(c.w.now + 4*time.Minute + 15*time.Second)
+		before := maps.Clone(c.started) // with the retry of any pod that already ran on that machine
+
+		m.kill()
+		m.start()
 		c.runUntil(5*time.Minute + 5*time.Second)
 		c.allSucceeded()
 		for _, name := range sortedIDs(c.started) {
-			if strings.Contains(name, "retry") {
+			if before[name] == nil && strings.Contains(name, "retry") {
 				c.w.fail(22, "%s repeats a run that has succeeded", name)
 			}
 		}
