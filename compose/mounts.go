@@ -145,7 +145,7 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 func (s *service) mountMachine(at, source string, readOnly bool) {
 	s.set(at+"machine", api.Str(source))
 	if !readOnly && !s.job {
-		s.set("spec.onLoss", api.Str(pod.LossWait))
+		s.set(fieldOnLoss, api.Str(pod.LossWait))
 		s.note("%s must exist on the machine of %s, and does not move with it", source, s.in.Name)
 	}
 }

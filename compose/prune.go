@@ -39,7 +39,8 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 // the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
 // service that has joined the pod of another, or has changed between job and deployment, a site whose labels are left out,
 // and the sites and Allows that have left the files which it has read.
-// Images that were not built stay as deployed, and volumes keep their settings.
+// Images that were not built stay as deployed, and volumes keep their settings. A service with one replica and no clients gets
+// the onLoss and the restart policy with which it runs only once.
 // It fails if sites depend on a PROXY_PROJECT that is not set, if a site would bypass a guard in another project's labels, if it
 // would serve a route for HTTPS in clear, or if a spec would show a credential.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
@@ -89,7 +90,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c), p.keepUnread(ctx, c), p.linkProjects(ctx, c)); err != nil {
 		return nil, err
 	}
-	return gone, cmp.Or(p.keepImages(ctx, c), p.keepJobs(ctx, c), p.keepVolumes(ctx, c),
+	return gone, cmp.Or(p.keepImages(ctx, c), p.keepJobs(ctx, c), p.keepVolumes(ctx, c), p.runWorkersOnce(ctx, c),
 		p.noteRestarts(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
 }
 

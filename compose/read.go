@@ -90,6 +90,9 @@ type Project struct {
 	proxyProject *string
 	// unknownProxy describes labels that may be meant for the proxy of another project, or is "".
 	unknownProxy string
+	// hasOnLoss has the workloads whose services choose their own onLoss.
+	hasOnLoss map[api.Key]bool
+	workers   map[api.Key]worker
 	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
 	restrictions []string
 }
@@ -167,6 +170,7 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 			return nil, fmt.Errorf("find a machine for the services that share a path: %w", err)
 		}
 	}
+	p.workers = findWorkers(p)
 	p.Omitted, p.Notes = unique(p.Omitted), unique(p.Notes)
 	return p.Project, p.buildAll(ctx, o.Build)
 }
@@ -217,7 +221,7 @@ type conversion struct {
 func newConversion(from computer.Access) *conversion {
 	project := &Project{
 		Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}, labelled: map[api.Key][]string{},
-		unread: map[string]string{},
+		unread: map[string]string{}, hasOnLoss: map[api.Key]bool{},
 	}
 	return &conversion{
 		Project: project, computer: from, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},

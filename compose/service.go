@@ -60,6 +60,7 @@ func (s *service) convert() {
 	convertDataExtensions(s)
 	s.placement()
 	s.mounts()
+	convertOnLoss(s)
 	s.network()
 	// These are for the loader, and for commands of Compose that run on a developer's computer.
 	s.in.Profiles, s.in.LabelFiles, s.in.Develop, s.in.Attach = nil, nil, nil, nil

@@ -174,8 +174,8 @@ func (p *Project) placeGroup(ctx context.Context, c Store, group, neighbours []*
 			continue
 		}
 		s.fields[fieldHostname] = api.Str(machine)
-		if !s.isJob() { // so that a drain stops a reader too, instead of waiting for it to leave
-			s.fields["spec.onLoss"] = api.Str(pod.LossWait)
+		if !s.isJob() && !p.hasOnLoss[s.key] { // so that a drain stops a reader too, instead of waiting for it to leave
+			s.fields[fieldOnLoss] = api.Str(pod.LossWait)
 		}
 	}
 	p.note("the pods of %s share a path of their machine, so they run on %s", p.namesOf(all), machine)

@@ -63,7 +63,7 @@ func manageMemory(ctx context.Context) error {
 
 // containerTasks returns the tasks that start or end containers, or record their exits.
 func (d *Daemon) containerTasks() []Task {
-	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Leases: d.leases, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
+	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
 	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
 
 	tasks := []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper, d.relays}

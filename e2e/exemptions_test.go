@@ -57,6 +57,7 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 	projects.add(t, "blog", greeterOn("m1"))
 	projects.add(t, "store", greeterOn("m2"))
 	projects.add(t, "mail", mirrorService(helloImage, `ports: ["18090:80"], `+placedOn("m2")))
+	projects.add(t, "beat", fmt.Sprintf("{image: %q}", helloImage))
 	projects.deploy(t, c)
 	c.must(t, 1, "fork", "store", "trial")
 	c.sh(t, 3, "nft 'table inet wall { chain input { type filter hook input priority 0; th dport 18090 drop; }; }'")
@@ -94,6 +95,7 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 
 	says(t, c.must(t, 2, "why", "deployment/store/app"), "peer delete exemption/store/metadata exemption/store/open-project")
 	says(t, c.must(t, 2, "why", "deployment/mail/app"), "exemption/mail/both-protocols", "exemption/mail/past-firewall")
+	says(t, c.must(t, 2, "why", "deployment/beat/app"), "exemption/beat/repeated-workers")
 	c.must(t, 2, "delete", "exemption/store/open-project")
 	c.must(t, 2, "delete", "exemption/mail/past-firewall")
 	projects.deploy(t, c)

@@ -105,6 +105,8 @@ const (
 	RestartAlways    = "always"
 	RestartOnFailure = "on-failure"
 	RestartNever     = "never"
+	// RestartOnInterruption starts a container again only if it went down with its machine, or was killed at the end of its lease.
+	RestartOnInterruption = "on-interruption"
 )
 
 // Values of ContainerSpec.Role.

@@ -86,7 +86,7 @@ func judge(r record, restart restartPolicy) decision {
 	if exit.Lost || restart.limit == 0 || restart.when != host.RestartOnFailure { // a power cut is not the program's failure
 		failures = 0
 	}
-	if !startsAgain(restart.when, exit.Code) || failures > restart.limit {
+	if !startsAgain(restart.when, exit) || failures > restart.limit {
 		return decision{keep: &r, exited: exit}
 	}
 	follows := &host.Exit{Container: r.Container, Code: exit.Code, Started: r.Started, At: exit.At}
@@ -102,12 +102,14 @@ func (d decision) excusing(worked func(host.Exit) bool) decision {
 }
 
 // startsAgain applies the restart policy. An empty policy means "always".
-func startsAgain(restart string, code uint32) bool {
+func startsAgain(restart string, exit *exitLabel) bool {
 	switch restart {
 	case host.RestartNever:
 		return false
 	case host.RestartOnFailure:
-		return code != 0
+		return exit.Code != 0
+	case host.RestartOnInterruption:
+		return exit.Lost || exit.Unleased
 	}
 	return true
 }

@@ -20,6 +20,7 @@ func TestDecide(t *testing.T) {
 	created := with(func(r *record) { r.Phase = phaseCreated; r.Started = time.Time{} })
 	failed := with(func(r *record) { r.Phase = phaseNone; r.Exit = &exitLabel{Code: 3} })
 	done := with(func(r *record) { r.Phase = phaseNone; r.Exit = &exitLabel{} })
+	unleased := with(func(r *record) { r.Phase = phaseNone; r.Exit = &exitLabel{Code: 137, Unleased: true} })
 	lost := with(func(r *record) { r.Phase = phaseNone })
 	never := with(func(r *record) { r.Phase = phaseNone; r.Started = time.Time{} })
 	condemned := with(func(r *record) { r.Stopping, r.Condemned = true, true })
@@ -52,6 +53,10 @@ func TestDecide(t *testing.T) {
 		{"done, on failure", host.RestartOnFailure, []record{done}, "running", false, 0, 0, 0},
 		{"lost, on failure", host.RestartOnFailure, []record{lost}, "", false, -1, 5, 1},
 		{"lost, never", host.RestartNever, []record{lost}, "running", false, lostCode, 0, 0},
+		{"failed, on interruption", host.RestartOnInterruption, []record{failed}, "running", false, 3, 0, 0},
+		{"done, on interruption", host.RestartOnInterruption, []record{done}, "running", false, 0, 0, 0},
+		{"lost, on interruption", host.RestartOnInterruption, []record{lost}, "", false, -1, 5, 1},
+		{"its lease has ended, on interruption", host.RestartOnInterruption, []record{unleased}, "", false, -1, 5, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := decide("want", restartPolicy{when: c.restart}, c.have)

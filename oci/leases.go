@@ -150,10 +150,10 @@ func endGuard(namespace, podID string) error {
 	return nil
 }
 
-// Ended reports whether a guard killed the pod at about that time because its lease had
+// wasKilledUnleased reports whether a guard killed the pod at about that time because its lease had
 // ended.
-func (l *Leases) Ended(podID string, at time.Time) bool {
-	killed, err := os.Stat(killedFile(l.file(podID)))
+func wasKilledUnleased(namespace, podID string, at time.Time) bool {
+	killed, err := os.Stat(killedFile(deadlineFile(namespace, podID)))
 	return err == nil && at.Sub(killed.ModTime()).Abs() < 5*time.Second
 }
 

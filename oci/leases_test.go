@@ -102,7 +102,8 @@ func TestGuardKillsAtTheDeadline(t *testing.T) {
 	if early := until - BootTime(); early > 0 {
 		t.Errorf("killed %v before the deadline", early)
 	}
-	if at := time.Now(); !l.Ended("deadline", at) || l.Ended("deadline", at.Add(-time.Hour)) {
+	killedAt := func(at time.Time) bool { return wasKilledUnleased(l.cfg.Namespace, "deadline", at) }
+	if at := time.Now(); !killedAt(at) || killedAt(at.Add(-time.Hour)) {
 		t.Error("nothing tells that it was killed for its lease, and when")
 	}
 	if err := l.Drop("deadline"); err != nil {

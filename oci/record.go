@@ -103,6 +103,8 @@ type exitLabel struct {
 	At   time.Time `json:"at"`
 	// Stalled is set with OOM if the peer has killed it, because the pods stalled.
 	Stalled bool `json:"stalled,omitempty"`
+	// Unleased is set if the guard has killed it, because the pod's lease had ended.
+	Unleased bool `json:"unleased,omitempty"`
 }
 
 // stopLabel stores how to stop a container, for a peer that no longer knows its spec.

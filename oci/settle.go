@@ -73,6 +73,7 @@ func (r *Runtime) exitLabel(ctx context.Context, rec record, code uint32, at tim
 	if err != nil {
 		r.cfg.Logger.Debug("can't tell whether a container ran out of memory", "container", rec.ID, "error", err)
 	}
+	exit.Unleased = wasKilledUnleased(r.cfg.Namespace, rec.PodID, at)
 	exit.Stalled = r.isStallKill(ctx, rec.ID, exit)
 	exit.OOM = kills > 0 || exit.Stalled
 	return exit
@@ -95,6 +96,7 @@ func (r *Runtime) tell(rec record) {
 		OOM:       rec.Exit.OOM,
 		Stalled:   rec.Exit.Stalled,
 		OverDisk:  rec.Exit.Disk,
+		Unleased:  rec.Exit.Unleased,
 		Memory:    rec.Given.Memory,
 		Started:   rec.Started,
 		At:        rec.Exit.At,

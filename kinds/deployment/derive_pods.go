@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -159,7 +160,8 @@ func troubleOf(p lifecycle.ChildState, c lifecycle.Cluster) trouble {
 	if hasOutput { // the logs go with the pod
 		message += pod.LastLines + endOf(output)
 	}
-	return trouble{Message: message, CrashLoop: blame == CrashLoop}
+	hasOneTry := fields.PodSpec(p.Object.Fields).Restart() == host.RestartOnInterruption
+	return trouble{Message: message, CrashLoop: blame == CrashLoop || (hasOneTry && pod.Finished(p.Object, c))}
 }
 
 // endOf returns the end of some lines of output. It begins with a newline, and with a whole line if one fits.

@@ -135,7 +135,7 @@ type podState struct {
 // trouble is the failure of a pod.
 type trouble struct {
 	Message string `path:"trouble"`
-	// CrashLoop is true once a container has exited [crashes] times in a row.
+	// CrashLoop is true once a container has exited [crashes] times in a row, or has failed and gets no second try.
 	CrashLoop bool `path:"crashes,always"`
 }
 

@@ -27,7 +27,7 @@ type Topic struct {
 func Topics() []Topic {
 	return []Topic{
 		bothProtocols(), localVisitors(), metadata(), openProject(), passedLogin(),
-		pastFirewall(), plainLinks(), plainSites(), unnamedProxy(),
+		pastFirewall(), plainLinks(), plainSites(), repeatedWorkers(), unnamedProxy(),
 	}
 }
 

@@ -18,6 +18,9 @@ var reference = lazy.Regexp(`[^$]\$\{(?:config|secret)/`)
 
 // SinceValue returns the level that a peer needs for the value of a field that it knows, or 0 if all peers understand it.
 func SinceValue(path, value string) int {
+	if path == "spec.restart" && value == `"on-interruption"` {
+		return Privacy
+	}
 	if !strings.Contains(value, "${") || !reference().MatchString(value) {
 		return 0
 	}

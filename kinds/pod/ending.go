@@ -22,8 +22,7 @@ const LastLines = "; its last lines:"
 // AfterExit decides whether a container that exited by itself makes its step fail, and returns the
 // error's code and message. If the exit is no failure, the step runs again at once, and records it or restarts the container.
 func AfterExit(restart string, e host.Exit) (failed bool, code, message string) {
-	succeeded := restart == host.RestartOnFailure && e.Code == 0 && !e.OOM
-	if restart == host.RestartNever || succeeded || (e.Worked && !e.Unleased) {
+	if isFinal(restart, e) || (e.Worked && !e.Unleased) {
 		return false, "", ""
 	}
 
@@ -32,6 +31,17 @@ func AfterExit(restart string, e host.Exit) (failed bool, code, message string) 
 		message += LastLines + "\n" + strings.Join(e.LastLines, "\n")
 	}
 	return true, code, message
+}
+
+// isFinal reports whether a restart policy leaves a container down after an exit.
+func isFinal(restart string, e host.Exit) bool {
+	switch restart {
+	case host.RestartOnFailure:
+		return e.Code == 0 && !e.OOM
+	case host.RestartOnInterruption:
+		return !e.Lost && !e.Unleased
+	}
+	return restart == host.RestartNever
 }
 
 // describeExit returns the error code and the message for a failed container.

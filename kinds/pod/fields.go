@@ -113,10 +113,12 @@ var podFields = []api.Field{
 		Doc: "Those objects of dependsOn that need not be ready. It is enough that one of their pods runs."},
 	{Path: "spec.bindsTo", Type: api.TypeStrings,
 		Doc: "Objects that the pod starts and stops with. The pod requires them, and stops while one of them is stopped, being deleted or missing."},
-	{Path: "spec.restart", Type: api.TypeString, Default: `"always"`, Enum: []string{host.RestartAlways, host.RestartOnFailure, host.RestartNever},
+	{Path: "spec.restart", Type: api.TypeString, Default: `"always"`,
+		Enum: []string{host.RestartAlways, host.RestartOnFailure, host.RestartOnInterruption, host.RestartNever},
 		Doc: "Whether a container that exited is started again. After a failure, the pause doubles from a second to a minute. With " +
 			"always, an exit with 0 after 5s, or 1m if it has ports, is no failure and has no pause, unless its probes had kept the pod " +
-			"unready. Restarts every 2s or faster are slowed down with EntriesSpent."},
+			"unready. Restarts every 2s or faster are slowed down with EntriesSpent. With on-interruption, a container that has ended by " +
+			"itself, or for lack of memory, stays down. One that went down with its machine or its lease starts again."},
 	{Path: fieldMaxRestarts, Type: api.TypeInt, Computed: "no limit", Since: features.Hosting,
 		Doc: "With restart: on-failure, how often a container that has failed is started again. It then stays down. " +
 			"The count is reset when the container changes, the pod moves, its machine loses power, and after `peer restart`. " +

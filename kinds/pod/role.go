@@ -20,7 +20,7 @@ func restartPolicy(role, ofPod string) string {
 	switch {
 	case role == host.RoleSidecar:
 		return host.RestartAlways
-	case role == host.RoleInit && ofPod != host.RestartNever:
+	case role == host.RoleInit && ofPod != host.RestartNever && ofPod != host.RestartOnInterruption:
 		return host.RestartOnFailure
 	}
 	return ofPod

@@ -11,7 +11,6 @@ type startState struct {
 	// Ended is true if all containers have exited permanently, according to the last outputs.
 	Ended bool
 
-	HasVolumes bool
 	// HasTicket is true if the pod may start only once. CanRedeem is true if the machine can ask the voters for that ticket.
 	HasTicket, CanRedeem bool
 	// SettingChanged is true if a pod with a ticket has outputs from another [setting].
@@ -41,7 +40,7 @@ func decideStart(s startState) startAction {
 	switch {
 	case s.Restoring:
 		return haltForRestore
-	case s.Done && s.Ended && (s.HasTicket || s.HasVolumes): // it has no claim to them any more
+	case s.Done && s.Ended: // it has no claim to its ticket or volumes any more, and a new lease would start it again
 		return keepOutputs
 	case !s.HasTicket || !s.CanRedeem:
 		return runContainers

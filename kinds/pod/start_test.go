@@ -8,10 +8,9 @@ func TestAPodWithATicketStartsAtMostOnce(t *testing.T) {
 		want  startAction
 	}{
 		"a new pod":                    {startState{CanRedeem: true}, runContainers},
-		"a restore comes first":        {startState{Restoring: true, Done: true, Ended: true, HasVolumes: true}, haltForRestore},
-		"ended without claims":         {startState{Done: true, Ended: true}, runContainers},
-		"ended with volumes":           {startState{Done: true, Ended: true, HasVolumes: true}, keepOutputs},
-		"ended with volumes, edited":   {startState{Ended: true, HasVolumes: true}, runContainers},
+		"a restore comes first":        {startState{Restoring: true, Done: true, Ended: true}, haltForRestore},
+		"ended":                        {startState{Done: true, Ended: true}, keepOutputs},
+		"ended, and edited":            {startState{Ended: true}, runContainers},
 		"a new ticket":                 {startState{HasTicket: true, CanRedeem: true}, redeemTicket},
 		"a ticket, but nobody to ask":  {startState{HasTicket: true, SettingChanged: true}, runContainers},
 		"a start that the log knows":   {startState{HasTicket: true, CanRedeem: true, Done: true}, runContainers},

@@ -74,7 +74,7 @@ func needOfFields(o *lifecycle.Object) (highest need) {
 			highest = need{field.Since, fmt.Sprintf("would ignore %s of %s; remove that field first", path, o.Key)}
 		}
 		if level := features.SinceValue(path, o.Fields[path]); level > highest.level {
-			highest = need{level, fmt.Sprintf("would pass the reference in %s of %s on as text; remove it first", path, o.Key)}
+			highest = need{level, fmt.Sprintf("would misread %s of %s; change that value first", path, o.Key)}
 		}
 	}
 	return highest

@@ -19,7 +19,6 @@ import (
 type ExitWatcher struct {
 	Core    *peer.Driver
 	Runtime *oci.Runtime
-	Leases  *oci.Leases
 	Pods    *Pods
 	Masks   *mask.Source
 	Meter   *usage.Meter
@@ -33,7 +32,6 @@ func (w *ExitWatcher) Run(ctx context.Context) error {
 			return
 		}
 		w.Meter.Exited(key, fields, e)
-		e.Unleased = w.Leases.Ended(e.PodID, e.At)
 		e.Worked = pod.Worked(fields, e)
 		e.LastLines = w.masked(ctx, key, e, pod.Confidential(fields, fields))
 		if len(e.LastLines) > 0 {

@@ -30,7 +30,7 @@ func (f *Fork) workload(s *spec) {
 		s.name("ipv4: clat")
 	}
 	if s.fields.String(onLoss) == pod.LossFailover {
-		s.remove(onLoss)
+		s.fields[onLoss] = api.Str(pod.LossWait) // so it still never runs twice
 		s.name("failover")
 	}
 	if s.fields.Has("spec.schedule") {

@@ -83,7 +83,7 @@ func (f *podFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.image, "image", "", "the image, with a tag or a digest")
 	flags.StringVar(&f.cpu, "cpu", "", "cores, as reservation and limit: 500m, 2")
 	flags.StringVar(&f.memory, "memory", "", "memory, as reservation and limit: 64Mi")
-	flags.StringVar(&f.restart, "restart", "", "when to restart the container: always, on-failure or never")
+	flags.StringVar(&f.restart, "restart", "", "when to restart the container: always, on-failure, on-interruption or never")
 	flags.StringVarP(&f.note, "message", "m", "", "a note for the history")
 	flags.StringArrayVar(&f.ports, "port", nil, "a port that the container listens on, `NAME=PORT`; may be repeated")
 	flags.StringArrayVarP(&f.env, "env", "e", nil, "an environment variable, `NAME=VALUE`; may be repeated")
