@@ -159,7 +159,7 @@ func TestPastedTextIsRefusedWithARemedy(t *testing.T) {
 }
 
 func TestPastedTextTakesNothingFromADeployedProject(t *testing.T) {
-	const text = "name: p\nservices: {a: {image: a, volumes: [./conf:/app/.conf]}}"
+	const text = "name: p\nservices: {a: {image: a, expose: [80], volumes: [./conf:/app/.conf]}}"
 	furnish(t, t.TempDir())
 	if err := os.WriteFile("compose.yaml", []byte(text), 0o644); err != nil {
 		t.Fatal(err)

@@ -35,7 +35,13 @@ func (c sized) Machines(context.Context, *apiv1.MachinesRequest) (*apiv1.Machine
 // policies applies a project, and returns onLoss and restart of its service a.
 func (c sized) policies(t *testing.T, services string, beside ...api.Spec) string {
 	t.Helper()
-	p, _ := c.plan(t, services, Options{Cluster: c, Beside: beside})
+	p, err := read(t, services, Options{Cluster: c, Beside: beside})
+	if err == nil {
+		_, err = p.Track(t.Context(), c, true)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	maps.Copy(c.cluster, p.Objects)
 
 	f := p.Objects[deploymentKey("a")]

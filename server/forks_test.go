@@ -78,6 +78,7 @@ func TestAForkLosesWhatActsOutside(t *testing.T) {
 	want := map[string]map[string]string{ // "" stands for none
 		"deployment/shop-pr-1/db": {
 			app + "hostPorts.db": "", "spec.update.schedule": "", "spec.volumes.data.backup.to": "", "spec.sleep": `"15m"`,
+			"spec.onLoss": `"wait"`,
 		},
 		"volume/shop-pr-1/db-0-data": {"spec.backup.to": "", "spec.copies": "", "spec.disposable": "true"},
 		"pod/shop-pr-1/agent": {

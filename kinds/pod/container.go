@@ -3,12 +3,14 @@ package pod
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -48,6 +50,8 @@ func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 		return in.Previous, nil
 	case removeEnded:
 		return in.Previous, stop(ctx, h, in)
+	case stayCompleted:
+		return returnToCompleted(ctx, h, in, r)
 	case giveUp:
 		if err := stop(ctx, h, in); err != nil {
 			return in.Previous, err
@@ -74,7 +78,30 @@ func startStateOf(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r c
 		HasTicket: hasTicket, CanRedeem: h.Has(stephost.Leases),
 		SettingChanged:   hasTicket && len(in.Previous) > 0 && last.Setting != setting(h, in.Fields),
 		RefusedElsewhere: hasTicket && exit == ExitUnknown && slices.ContainsFunc(r.Spec.Containers().Keys(), isHere),
+		HasCompleted:     last.Completed != "" && last.Completed == versionOfReads(in),
 	}
+}
+
+// versionOfReads identifies all that the containers are made from, including the count of requested restarts.
+func versionOfReads(in lifecycle.Inputs) string { return config.Version(fmt.Sprint(in.Fields)) }
+
+// returnToCompleted carries out [stayCompleted]. The pod keeps its logs and the files of its images' volumes.
+func returnToCompleted(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
+	box := sandbox(in.Key, in.ID, r, netstack.MachineAddress(h.Facts().OwnPrefix()))
+	if _, err := h.Containers().Ensure(ctx, box, nil); err != nil {
+		return nil, err
+	}
+
+	var statuses []host.ContainerStatus
+	for _, name := range r.Spec.Containers().Keys() {
+		statuses = append(statuses, host.ContainerStatus{Name: name, Exited: true})
+	}
+	out, err := report(ctx, h, in, r.Spec, statuses)
+	if err != nil {
+		return nil, err
+	}
+	out.HasImageVolumes = h.HasImageVolumes(in.ID)
+	return codec.Encode(out), h.Volumes().Release(in.ID, nil)
 }
 
 // ensureContainers makes the containers run with their mounts and their lease, and releases what only earlier ones used.
@@ -135,7 +162,12 @@ func report(
 ) (out containerOutputs, err error) {
 	out = summarizeContainers(spec, statuses)
 	out.Confidential = Confidential(in.Fields, in.Previous)
-	out.Recycled = recycled(statuses, codec.Decode[containerOutputs](in.Previous).Recycled)
+	last := codec.Decode[containerOutputs](in.Previous)
+	out.Recycled, out.Completed = recycled(statuses, last.Recycled), last.Completed
+	hasFailed := slices.ContainsFunc(statuses, func(s host.ContainerStatus) bool { return s.ExitCode != 0 })
+	if spec.Restart() == host.RestartOnInterruption && out.ended(spec) && !hasFailed {
+		out.Completed = versionOfReads(in)
+	}
 	if spec.Parent().HasTicket() {
 		out.Setting = setting(h, in.Fields)
 	}

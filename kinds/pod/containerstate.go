@@ -73,6 +73,9 @@ type containerOutputs struct {
 	Recycled map[string]string `path:"status.loops.container.recycled"`
 	// Halted is the ID of the restore for which the containers have stopped.
 	Halted string `path:"status.loops.container.halted"`
+	// Completed is the [versionOfReads] with which a pod with restart: on-interruption has last succeeded. So the rollback of a failed
+	// edit does not repeat that work.
+	Completed string `path:"status.loops.container.completed"`
 	// Applied is fieldApplied, which [apply] adds to the outputs of any success.
 	Applied string `path:"status.loops.container.applied"`
 }

@@ -118,7 +118,8 @@ var podFields = []api.Field{
 		Doc: "Whether a container that exited is started again. After a failure, the pause doubles from a second to a minute. With " +
 			"always, an exit with 0 after 5s, or 1m if it has ports, is no failure and has no pause, unless its probes had kept the pod " +
 			"unready. Restarts every 2s or faster are slowed down with EntriesSpent. With on-interruption, a container that has ended by " +
-			"itself, or for lack of memory, stays down. One that went down with its machine or its lease starts again."},
+			"itself, or for lack of memory, stays down. One that went down with its machine or its lease starts again. " +
+			"An edit that returns to the version which has last succeeded does not repeat it."},
 	{Path: fieldMaxRestarts, Type: api.TypeInt, Computed: "no limit", Since: features.Hosting,
 		Doc: "With restart: on-failure, how often a container that has failed is started again. It then stays down. " +
 			"The count is reset when the container changes, the pod moves, its machine loses power, and after `peer restart`. " +
@@ -136,7 +137,8 @@ var podFields = []api.Field{
 			"With failover, it runs elsewhere when its lease has ended, so it never runs twice at the same time: it stops when its " +
 			"machine can't renew the lease. It is frozen then, goes on if the lease returns within 15s and no other machine has had it, " +
 			"and is killed otherwise. A pod with volumes fails over only if all of them have copies. If you stop or delete a pod " +
-			"with failover on a silent machine, no other takes its place until that machine is back or removed."},
+			"with failover on a silent machine, no other takes its place until that machine is back or removed. " +
+			"With wait or failover, the pods of a deployment that was deleted and created again also wait for the earlier ones."},
 	{Path: "spec.grace", Type: api.TypeDuration, Default: `"30s"`,
 		Doc: "How long the pod's machine may be silent before the pod is replaced. It begins when the silence is noticed, after about 7s. " +
 			"A grace below 9s begins after 2.5s if the machine's kernel does not answer either, unless that machine can't be dialed " +

@@ -58,3 +58,37 @@ func haveRivalParents(a, b *lifecycle.Object) bool {
 	x, y := fields.PodSpecParent(a.Fields), fields.PodSpecParent(b.Fields)
 	return x.Object() == y.Object() && x.ID() != y.ID()
 }
+
+// earlierCopy returns a pod that must stop before a new one that never runs twice gets a machine, or nil. Their deployment was deleted
+// and created again, so they share no lease. With volumes, [predecessor] decides.
+func earlierCopy(o *lifecycle.Object, c lifecycle.Cluster) *lifecycle.Object {
+	parent := fields.PodSpecParent(o.Fields)
+	isReplica := strings.HasPrefix(parent.Object(), "deployment/") && !parent.HasMachine()
+	if !isReplica || !neverRunsTwice(o) || machineOf(o) != "" || HasVolumes(o.Fields) {
+		return nil
+	}
+
+	for _, other := range c.Objects(o.Key.Kind) {
+		if haveRivalParents(o, other) && other.Fields[fieldSlot] == o.Fields[fieldSlot] && mustBeAwaited(other, c) {
+			return other
+		}
+	}
+	return nil
+}
+
+func neverRunsTwice(o *lifecycle.Object) bool {
+	onLoss := fields.PodSpec(o.Fields).OnLoss()
+	return onLoss == LossWait || onLoss == LossFailover
+}
+
+// mustBeAwaited reports whether a pod may have running containers, or still start them. On a silent machine, one with
+// onLoss: replace does not count.
+func mustBeAwaited(o *lifecycle.Object, c lifecycle.Cluster) bool {
+	machine, r := machineOf(o), o.Results["container"]
+	hasStopped := r.Phase == lifecycle.PhaseUndone || (r.Phase == lifecycle.PhaseDone && allExited(o.Fields, r.Outputs))
+	isSkipped := slices.Contains(fields.PodLifecycle(o.Fields).Skip(), "container")
+	if machine == "" || !c.Belongs(machine) || hasStopped || isSkipped {
+		return false
+	}
+	return c.Member(machine).Alive || neverRunsTwice(o)
+}

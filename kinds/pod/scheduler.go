@@ -118,6 +118,12 @@ func waitError(code, message string) *lifecycle.Error {
 
 // schedule implements [lifecycle.Step.Decide].
 func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if o, known := peek(v, in.Key); known {
+		if old := earlierCopy(o, v.Cluster()); old != nil {
+			return nil, waitError(api.ObjectNotUp, "the earlier "+old.Key.String()+" has to stop on "+machineOf(old)+" first")
+		}
+	}
+
 	out, failure := requestOf(in).place(v)
 	if failure != nil {
 		failure.Outputs = codec.Encode(out)

@@ -10,6 +10,8 @@ type startState struct {
 	Done bool
 	// Ended is true if all containers have exited permanently, according to the last outputs.
 	Ended bool
+	// HasCompleted is true if the reads are back at those of [containerOutputs.Completed].
+	HasCompleted bool
 
 	// HasTicket is true if the pod may start only once. CanRedeem is true if the machine can ask the voters for that ticket.
 	HasTicket, CanRedeem bool
@@ -32,6 +34,8 @@ const (
 	// keepOutputs does nothing. removeEnded also keeps the outputs, but removes the containers.
 	keepOutputs startAction = "keep"
 	removeEnded startAction = "remove"
+	// stayCompleted removes the containers of the edit that was undone, and reports a success for each.
+	stayCompleted startAction = "stay completed"
 	// giveUp removes the containers, and reports [ExitUnknown] for each.
 	giveUp startAction = "give up"
 )
@@ -42,6 +46,8 @@ func decideStart(s startState) startAction {
 		return haltForRestore
 	case s.Done && s.Ended: // it has no claim to its ticket or volumes any more, and a new lease would start it again
 		return keepOutputs
+	case s.HasCompleted:
+		return stayCompleted
 	case !s.HasTicket || !s.CanRedeem:
 		return runContainers
 	case s.RefusedElsewhere && !s.HasVolumes:

@@ -11,6 +11,7 @@ func TestAPodWithATicketStartsAtMostOnce(t *testing.T) {
 		"a restore comes first":        {startState{Restoring: true, Done: true, Ended: true}, haltForRestore},
 		"ended":                        {startState{Done: true, Ended: true}, keepOutputs},
 		"ended, and edited":            {startState{Ended: true}, runContainers},
+		"a failed edit is undone":      {startState{Ended: true, HasCompleted: true}, stayCompleted},
 		"a new ticket":                 {startState{HasTicket: true, CanRedeem: true}, redeemTicket},
 		"a ticket, but nobody to ask":  {startState{HasTicket: true, SettingChanged: true}, runContainers},
 		"a start that the log knows":   {startState{HasTicket: true, CanRedeem: true, Done: true}, runContainers},
