@@ -17,7 +17,7 @@ func TestTheActingStepsAgreeWithTheTable(t *testing.T) {
 	// These fields are for the kinds alone, so the table does not list them.
 	unlisted := []string{
 		alias.Field, fieldApplied, fieldExposed, fieldOutOfMemory, fieldStalled, FieldRecycled,
-		connectedRanges, fieldHasImageVolumes, fieldStale, digests.Path(LoopImage),
+		connectedRanges, fieldHasImageVolumes, fieldStale, digests.Path(LoopImage), "status.loops.container.completed",
 	}
 	err := errors.Join(
 		codec.Check[containerReads](table, unlisted...), codec.Check[containerOutputs](table, unlisted...),
