@@ -25,3 +25,12 @@ type Exit struct {
 	// LastLines are the last lines of its output, at most 20.
 	LastLines []string
 }
+
+// Values of ContainerSpec.Restart.
+const (
+	RestartAlways    = "always"
+	RestartOnFailure = "on-failure"
+	RestartNever     = "never"
+	// RestartOnInterruption starts a container again only if it went down with its machine, or was killed at the end of its lease.
+	RestartOnInterruption = "on-interruption"
+)

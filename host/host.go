@@ -100,15 +100,6 @@ type StopSpec struct {
 	Last   bool          // after the pod's other containers
 }
 
-// Values of ContainerSpec.Restart.
-const (
-	RestartAlways    = "always"
-	RestartOnFailure = "on-failure"
-	RestartNever     = "never"
-	// RestartOnInterruption starts a container again only if it went down with its machine, or was killed at the end of its lease.
-	RestartOnInterruption = "on-interruption"
-)
-
 // Values of ContainerSpec.Role.
 const (
 	RoleInit    = "init"

@@ -59,7 +59,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		}
 		return f
 	case step.Step == "schedule" && step.Code == api.ObjectNotUp:
-		f.Remedy = finding.Advise("Wait. If that machine is lost for good, remove it with `peer machine remove`.")
+		f.Remedy = finding.Advise("Wait. If that machine is lost permanently, remove it with `peer machine remove`.")
 		return f
 	case step.State == lifecycle.StateUndoing:
 		return whileUndoing(s, o, step, f)
