@@ -52,6 +52,7 @@
 //	18  a shutdown loses no write       simHost.failedOver, at each failover
 //	19  sync loses no write             syncChecker, at each promotion and write, if [Config.Sync]
 //	20  only a proven revision spreads  trialChecker, at each decision about a deployment with bad revisions
+//	21  a project runs one change set   deployers, at each success and at the end, in projects_seeds_test.go
 //	22  once means once                 runChecker, at each start and at rest, in jobs_test.go
 //	23  carried machines agree          discord, at the end: each object has one executor
 //	24  the majority outlives a zone    crowdedZone, at the end, if three zones have managers
