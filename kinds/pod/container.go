@@ -75,7 +75,7 @@ func startStateOf(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r c
 	isHere := func(container string) bool { return h.HasContainer(ctx, in.ID, container) }
 	return startState{
 		Restoring: r.Restore.Pending(), Done: in.Done, Ended: last.ended(r.Spec),
-		HasTicket: hasTicket, CanRedeem: h.Has(stephost.Leases),
+		HasVolumes: len(r.Volumes) > 0, HasTicket: hasTicket, CanRedeem: h.Has(stephost.Leases),
 		SettingChanged:   hasTicket && len(in.Previous) > 0 && last.Setting != setting(h, in.Fields),
 		RefusedElsewhere: hasTicket && exit == ExitUnknown && slices.ContainsFunc(r.Spec.Containers().Keys(), isHere),
 		HasCompleted:     last.Completed != "" && last.Completed == versionOfReads(in),

@@ -13,6 +13,7 @@ type startState struct {
 	// HasCompleted is true if the reads are back at those of [containerOutputs.Completed].
 	HasCompleted bool
 
+	HasVolumes bool
 	// HasTicket is true if the pod may start only once. CanRedeem is true if the machine can ask the voters for that ticket.
 	HasTicket, CanRedeem bool
 	// SettingChanged is true if a pod with a ticket has outputs from another [setting].
