@@ -138,6 +138,9 @@ func (f *fake) Forward(_ context.Context, s *connect.BidiStream[apiv1.ForwardDat
 	return f.forward(s)
 }
 func (f *fake) Machines(context.Context, *apiv1.MachinesRequest) (*apiv1.MachinesResponse, error) {
+	if f.machines == nil {
+		return &apiv1.MachinesResponse{}, nil
+	}
 	return ask(f.machines)
 }
 func (f *fake) Invite(_ context.Context, r *apiv1.InviteRequest) (*apiv1.InviteResponse, error) {
