@@ -115,3 +115,16 @@ func TestASilentMachineSuspendsNoVerdictOnOtherPods(t *testing.T) {
 		}
 	}
 }
+
+func TestADeployGoesBackAfterALongRollbackTime(t *testing.T) {
+	specs := func(image string) string { return withoutJobs(image, "rollback: 20m, "+withVolume, mountsData) }
+	f := newFollowing(t, specs(built(0)))
+	f.after(2, 0, []int{0, 0})
+
+	f.ship(f.leader(), strings.Replace(specs("localhost/missing:1"), "localhost/missing:1", built(0), 1))
+	own := f.newest()
+	f.runRounds(23)
+	if end := own.End(f.leader().core); verdict.State(end.Outcome) != verdict.Undone {
+		t.Errorf("the recorded outcome is %+v, want that it is undone", end)
+	}
+}

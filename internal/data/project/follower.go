@@ -56,6 +56,8 @@ type trial struct {
 	seen, progress time.Time
 	// later is the last change that has overtaken it. Its trouble before that no longer counts.
 	later crdt.ID
+	// failedAt is when it was first seen to fail since that change, or zero.
+	failedAt time.Time
 }
 
 // Run runs rounds until the context ends. Without trials, it waits for the core's next turn.
@@ -197,7 +199,9 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 		return change, false
 	}
 	if later.Change != t.later {
-		t.later, t.progress = later.Change, now
+		t.later = later.Change
+		t.progress = now
+		t.failedAt = time.Time{}
 	}
 
 	v := r.Judge(c, Patience{Idle: now.Sub(t.progress), Limit: max(t.stall, minStall)})
@@ -215,9 +219,12 @@ func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 		return change, false
 	}
 
+	if t.failedAt.IsZero() {
+		t.failedAt = now
+	}
 	t.keys = nil // some parts may have arrived after the first
 	r, _ = t.revision(c, set)
-	isFresh := t.seen.Sub(r.Time()) < stale && now.Sub(t.progress) < stale+t.stall // the way back may have been refused until now
+	isFresh := t.seen.Sub(r.Time()) < stale && now.Sub(t.failedAt) < stale // the way back may have been refused until now
 	change, fault := r.Fail(c, v.Reason, isFresh)
 	return change, fault == nil // the histories were just read, so they have all revisions
 }

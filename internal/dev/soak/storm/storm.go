@@ -32,7 +32,7 @@ type storm struct {
 
 	// applied holds the notes of all acknowledged applies and deploys.
 	applied journal[string]
-	// These hold what the commands and the job have reported, for the judge.
+	// These hold the reported results of the commands and the job, for the judge.
 	exits     journal[exitKind]
 	deploys   journal[deploy]
 	forks     journal[forkPromise]
