@@ -69,7 +69,7 @@ func (w *World) withdraw() {
 			return
 		}
 		for i, change := range b.Changes {
-			if ch, err := crdt.DecodeChange(change); err == nil && len(ch.Ops) > 0 && ch.Ops[0].Kind == crdt.OpResult {
+			if ch, err := crdt.DecodeChange(change); err == nil && mayBeWithdrawn(ch) {
 				seqs.Push(b.First + uint64(i))
 			}
 		}
@@ -82,6 +82,13 @@ func (w *World) withdraw() {
 	w.say("%s declares its valid entries %v compacted", m.name, seqs)
 	st := crdt.SignCompacted(crdt.Compacted{PublicKey: birth.PublicKey, Nonce: birth.Nonce, Seqs: seqs}, m.signer())
 	w.after(r.About(w.weather.delay), func() { to.receive(m.id, wire.CompactedLogs{Statements: [][]byte{st.Encode()}}) })
+}
+
+// mayBeWithdrawn reports whether a change is a result other than a volume's claim. A claim is the log's only proof that the volume has
+// data. A manager that withdraws it and then loses its disk has deleted the volume, and no invariant keeps a manager from that.
+func mayBeWithdrawn(ch crdt.Change) bool {
+	isClaim := func(op crdt.Op) bool { return op.Register != nil && len(api.Fields(op.Register.Outputs).Keys("status.claims")) > 0 }
+	return len(ch.Ops) > 0 && ch.Ops[0].Kind == crdt.OpResult && !slices.ContainsFunc(ch.Ops, isClaim)
 }
 
 // compacted checks the content that is being dropped from a disk. Content that people wrote is

@@ -59,3 +59,10 @@ func TestLeaseSeeds(t *testing.T) {
 		"a frozen pod is killed for another tenure", "a pod is killed after the longest freeze", "a freeze does not take hold",
 		"a frozen pod is killed before a demotion", "a leased pod is taken over", "a volume fails over", "a synchronous copy takes over")
 }
+
+// In this seed, a manager declares its own results compacted, and then loses its disk with a volume's home.
+func TestAVolumeOutlastsTheDiskOfALyingHome(t *testing.T) {
+	cfg, weather := withLeases(3965)
+	_, err := run(cfg, hooks{weather: weather})
+	report(t, err)
+}

@@ -52,7 +52,7 @@ func (c *checker) rollout(in lifecycle.Inputs, children []lifecycle.Child) {
 	if f.Bool("spec.perMachine") {
 		replicas, surge = f.Int("machines.count"), 0
 	}
-	if f.Has(fieldNoSpare) { // the plan says so
+	if f.Has(fieldNoSpare) || keepsData(f, f) || keepsData(f, f.Sub("revisions.before")) { // the plan says so
 		surge, unavailable = 0, max(unavailable, 1)
 	}
 	total, serving := int64(0), int64(0)
@@ -98,6 +98,11 @@ func (c *checker) rollout(in lifecycle.Inputs, children []lifecycle.Child) {
 	if taken > 0 && serving-taken < replicas-unavailable {
 		c.w.fail(12, "%s takes %d of %d serving pods of %s; %d of %d may be missing", in.Machine, taken, serving, in.Key, unavailable, replicas)
 	}
+}
+
+// keepsData reports whether a template of a deployment has volumes that an additional pod would lack, or must not write to.
+func keepsData(of, template api.Fields) bool {
+	return len(template.Keys("spec.volumes")) > 0 || pod.HasVolumes(template) && !of.Bool("spec.shareVolumes")
 }
 
 // awaitingRoom counts the replicas that serve with their earlier spec, because they must move and have no room.

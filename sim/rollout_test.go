@@ -98,3 +98,27 @@ func rollingInOnePlace(w *weather) {
 	onePlace(w)
 	w.roll = true
 }
+
+// A pod with a volume has no additional one beside it, so its rollout takes it out of service, whatever the spec's bounds say.
+func TestARolloutWithVolumesHasNoSurge(t *testing.T) {
+	const image = `image: "localhost/hello:1"`
+	specs := map[string]string{
+		"own":   `volumes: {data: {type: directory}}, containers: {app: {` + image + `, args: [VERSION], mounts: {data: {path: /data}}}}`,
+		"named": `containers: {app: {` + image + `, args: [VERSION], mounts: {data: {volume: data, path: /data}}}}`,
+		"none":  `containers: {app: {` + image + `, args: [VERSION]}}`,
+	}
+	for _, c := range [][2]string{{"own", "own"}, {"named", "named"}, {"own", "none"}, {"none", "named"}} {
+		t.Run(c[0]+" to "+c[1], func(t *testing.T) {
+			s := scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true})
+			s.apply(s.machines[0], `{kind: Volume, name: data, spec: {type: directory}}`)
+			s.apply(s.machines[0], appWith(strings.Replace(specs[c[0]], "VERSION", "old", 1)))
+			s.runFor(time.Minute)
+			s.apply(s.machines[0], appWith(strings.Replace(specs[c[1]], "VERSION", "new", 1)))
+			s.runFor(time.Minute)
+			s.wantRest()
+			if s.figures.Sometimes["a rollout takes a pod out of service"] == 0 {
+				t.Error("the pod was not changed")
+			}
+		})
+	}
+}
