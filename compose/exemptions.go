@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/features"
 )
@@ -45,15 +46,29 @@ func isExempt(ctx context.Context, c Cluster, topic string, u exemption.Use) (bo
 
 // reliance holds the exemptions about labels for one apply.
 type reliance struct {
+	// sites lists those of the last apply, even if they have been deleted since.
+	sites []api.Key
 	// earlier has the inputs before the apply, and used the topics that it relies on. Both are by the lines of sites.
 	earlier inputs
 	used    map[string][]string
 }
 
+// relianceOf reads the last inventory of a project, so that `down` changes nothing for the next `up`.
+func relianceOf(ctx context.Context, c Cluster, namespace string) (reliance, error) {
+	last, err := lastOf(ctx, c, config.Key(namespace, inventory))
+	r := reliance{earlier: inputsOf(last.GetFields()), used: map[string][]string{}}
+	for line := range strings.FieldsSeq(api.Fields(last.GetFields()).String(inventoryField)) {
+		if name, isSite := strings.CutPrefix(line, "Site/"); isSite {
+			r.sites = append(r.sites, api.Key{Kind: "Site", Namespace: namespace, Name: name})
+		}
+	}
+	return r, err
+}
+
 // allows reports whether the labels of a site may use an exemption.
 func (r reliance) allows(site api.Key, topic string) bool {
 	in, isRecorded := r.earlier[lineOf(site)]
-	return !isRecorded || slices.Contains(in.Exemptions, topic)
+	return slices.Contains(r.sites, site) && (!isRecorded || slices.Contains(in.Exemptions, topic))
 }
 
 // use records that the labels of a site use an exemption.
@@ -61,13 +76,21 @@ func (r reliance) use(site api.Key, topic string) {
 	r.used[lineOf(site)] = append(r.used[lineOf(site)], topic)
 }
 
-// keepOpen keeps all exemptions for the deployed sites without a record. An apply that lacks some labels can't tell their needs.
-func (r reliance) keepOpen(applied []string) {
-	for _, line := range applied {
-		if _, isRecorded := r.earlier[line]; !isRecorded && strings.HasPrefix(line, "Site/") {
-			r.used[line] = []string{exemption.PlainSites, exemption.UnnamedProxy}
+// keepOpen keeps all exemptions for the sites without a record that route to one of some services, whose labels the apply lacks.
+func (r reliance) keepOpen(ctx context.Context, c Cluster, unread []string) error {
+	for _, key := range r.sites {
+		if _, isRecorded := r.earlier[lineOf(key)]; isRecorded {
+			continue
+		}
+		last, err := lastOf(ctx, c, key)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(servicesOf(last.GetFields()), func(name string) bool { return slices.Contains(unread, name) }) {
+			r.used[lineOf(key)] = []string{exemption.PlainSites, exemption.UnnamedProxy}
 		}
 	}
+	return nil
 }
 
 // topicsOf returns the exemptions that count for an object after the apply.

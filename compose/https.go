@@ -81,7 +81,7 @@ func (p *Project) routesInClear() (list []httpsRoute) {
 func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster, exemptions reliance) error {
 	for _, route := range p.routesInClear() {
 		key := siteKey(p.Namespace, route.host)
-		deployed, err := get(ctx, c, key)
+		deployed, err := lastOf(ctx, c, key)
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster, exemptions
 		if err != nil {
 			return err
 		}
-		if !exempt || !exemptions.allows(key, exemption.PlainSites) || deployed == nil || hasHTTPS(key, deployed.GetFields()) {
+		if !exempt || !exemptions.allows(key, exemption.PlainSites) || hasHTTPS(key, deployed.GetFields()) {
 			return fmt.Errorf("services.%s.labels.%s: this route is for HTTPS alone, and %s has no certificate; set %s in .env, "+
 				"or add a Site named %s with tls.secret; to serve it in clear, as behind a proxy that ends TLS, %s",
 				route.service, route.label, route.host, emailVariable, key.Name, route.forHTTP)

@@ -1,11 +1,13 @@
 package compose
 
 import (
+	"context"
 	"maps"
 	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
@@ -22,12 +24,19 @@ func (c cluster) track(t *testing.T, labels, rest string, o Options) (*Project, 
 	return p, err
 }
 
-// withUnknownLabels returns a cluster with a site without a certificate, whose labels no apply has recorded.
-func withUnknownLabels(t *testing.T) cluster {
+// withPlainLabels returns a cluster with a site without a certificate, whose labels ask for none.
+func withPlainLabels(t *testing.T) cluster {
 	t.Helper()
 	p, _ := cluster{}.track(t, ruleLabel, "", Options{})
-	delete(p.Objects[config.Key("p", inventory)], inventoryInputs)
 	return p.Objects
+}
+
+// withUnknownLabels is like withPlainLabels, but no apply has recorded the labels.
+func withUnknownLabels(t *testing.T) cluster {
+	t.Helper()
+	c := withPlainLabels(t)
+	delete(c[config.Key("p", inventory)], inventoryInputs)
+	return c
 }
 
 func (c cluster) exempt(topic string, u exemption.Use) {
@@ -134,7 +143,9 @@ func TestTheFirstDeployMayRelyOnBothExemptionsOrLeaveAServiceOut(t *testing.T) {
 		labels, rest string
 		first        Options
 	}{"both": {secureRoute, onExternal, Options{}}, "in part": {ruleLabel, other, Options{Without: []string{"b"}}}} {
-		c := withUnknownLabels(t)
+		whole, _ := cluster{}.track(t, ruleLabel, strings.Replace(other, "tls: true", "tls: false", 1), Options{})
+		c := cluster(whole.Objects)
+		delete(c[config.Key("p", inventory)], inventoryInputs)
 		c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
 		c.exempt(exemption.UnnamedProxy, exemption.OfProject("p"))
 
@@ -144,6 +155,52 @@ func TestTheFirstDeployMayRelyOnBothExemptionsOrLeaveAServiceOut(t *testing.T) {
 				t.Fatalf("%s: %v", name, err)
 			}
 			maps.Copy(c, p.Objects)
+		}
+	}
+}
+
+func TestAServiceOfAnotherSiteKeepsNoExemptionOpen(t *testing.T) {
+	const debug = ", b: {image: a, profiles: [debug], expose: [80], labels: {traefik.http.routers.b.rule: 'Host(`b.test`)'}}"
+	c := withUnknownLabels(t)
+	c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+	p, err := c.track(t, ruleLabel, debug, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(c, p.Objects)
+
+	if _, err := c.track(t, secureRoute, debug, Options{}); err == nil {
+		t.Error("a new route for HTTPS is served in clear")
+	}
+}
+
+// takenDown is a cluster whose deleted objects can still be read by their time.
+type takenDown struct {
+	cluster
+	deleted cluster
+}
+
+func (c takenDown) Get(ctx context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+	if r.GetAt() != "" {
+		return c.deleted.Get(ctx, r)
+	}
+	return c.cluster.Get(ctx, r)
+}
+
+func TestAnExemptionCountsAfterDownAsBefore(t *testing.T) {
+	for _, relying := range []string{secureRoute + "}}", ruleLabel + "}}" + onExternal} {
+		for hasRelied, before := range map[bool]cluster{true: withUnknownLabels(t), false: withPlainLabels(t)} {
+			c := takenDown{cluster: cluster{}, deleted: before}
+			c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
+			c.exempt(exemption.UnnamedProxy, exemption.OfProject("p"))
+
+			p, err := read(t, "web: {image: a, expose: [80], labels: {"+relying, Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := p.Track(t.Context(), c, true); (err == nil) != hasRelied {
+				t.Errorf("%s: got %v, want it accepted: %t", relying, err, hasRelied)
+			}
 		}
 	}
 }

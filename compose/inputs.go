@@ -27,10 +27,8 @@ type input struct {
 	// Objects lists the sites and Allows that were last converted from them, as the inventory does. Only a stored input has any.
 	Objects []string `json:"objects,omitempty"`
 
-	// unrouted lists the services that are not selected, and whose labels ask for no route. It is not stored.
-	unrouted []string
-	// lacksRoutes means that a service which is not selected may ask for a route. It is not stored either.
-	lacksRoutes bool
+	// Of the services that are not selected, unrouted lists those whose labels ask for no route, and unread the others. They are not stored.
+	unrouted, unread []string
 }
 
 var (
@@ -54,10 +52,11 @@ func (p *conversion) describeInput(files []string) input {
 	for name, s := range p.source.DisabledServices {
 		if len(s.LabelFiles) == 0 && !mayRoute(p.proxies.routers[name].labels, labelsOf(s)) { // those files are not read
 			in.unrouted = append(in.unrouted, nameOf(name))
+		} else {
+			in.unread = append(in.unread, nameOf(name))
 		}
 	}
 
-	in.lacksRoutes = len(in.unrouted) < len(p.source.DisabledServices)
 	in.Services = unique(in.Services)
 	return in
 }

@@ -49,7 +49,10 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
-	exemptions := reliance{earlier: inputsOf(old.GetFields()), used: map[string][]string{}}
+	exemptions, err := relianceOf(ctx, c, p.Namespace)
+	if err != nil {
+		return nil, err
+	}
 	shared, err := p.trackProxy(ctx, c, old.GetFields(), exemptions)
 	if err != nil {
 		return nil, err
@@ -66,8 +69,8 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		return nil, err
 	}
 
-	if p.input.lacksRoutes {
-		exemptions.keepOpen(applied)
+	if err := exemptions.keepOpen(ctx, c, p.input.unread); err != nil {
+		return nil, err
 	}
 	sources := inputsOf(old.GetFields())
 	p.recordInputs(sources, exemptions)

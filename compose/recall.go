@@ -65,7 +65,8 @@ func (v *variables) recall(name string, hasDefault bool) (string, bool) {
 func (v *variables) storedValue(name string, hasDefault bool) (value string, counts bool) {
 	from := v.stored.sources[name]
 	value, isStored := v.stored.value(name)
-	isCredential := value != "" && (reference.MatchString(value) || isNamedCredential(name, value))
+	isOrdinary := from != source{} && v.stored.settings()[lineKey(name)] == "" // a credential has a source only with its line
+	isCredential := value != "" && (reference.MatchString(value) || (!isOrdinary && isNamedCredential(name, value)))
 	before, wasReplaced := v.stored.value(beforeKey(name))
 
 	switch {

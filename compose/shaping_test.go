@@ -43,6 +43,26 @@ func TestAVariableThatShapesASpecIsNoCredential(t *testing.T) {
 	}
 }
 
+func TestARemovedVariableThatShapesASpecGivesWayToTheDefault(t *testing.T) {
+	const file = `services: {a: {image: "a:${TAG_AUTH:-stable}", environment: {V: "${TAG_AUTH:-stable}"}}}`
+	c := cluster{}
+	c.mustDeploy(t, file, withEnv("TAG_AUTH=beta"))
+	c.mustDeploy(t, file, withEnv("A=1"))
+	if got := c.variable("a", "V"); got != "stable" {
+		t.Errorf("got %q, want the default", got)
+	}
+}
+
+func TestALabelShowsNoHashOfAPassword(t *testing.T) {
+	const hash = "3f2a9c1e07b4d6a8c0e2f4a6b8d0c2e41b7d9f3a"
+	for _, name := range []string{"ROOT_PASSWORD_SHA2", "API_TOKEN_REF"} {
+		p, _ := cluster{}.plan(t, `a: {image: a, labels: {root: "${`+name+`}"}}`, Options{Environment: []string{name + "=" + hash}})
+		if spec := fmt.Sprint(p.Objects[deploymentA]); strings.Contains(spec, hash) {
+			t.Errorf("%s is shown in %s", name, spec)
+		}
+	}
+}
+
 func TestACredentialBesideAShapingSettingStaysOne(t *testing.T) {
 	for _, settings := range []string{
 		`environment: {user: "${APP_KEY}"}`,

@@ -51,7 +51,7 @@ func (p *Project) trackProxy(ctx context.Context, c Cluster, old api.Fields, exe
 
 // refuseUnnamedProxy is trackProxy for an apply without proxyVariable.
 func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fields, exemptions reliance) error {
-	deployed, err := p.deployedSites(ctx, c, old)
+	deployed, err := existing(ctx, c, exemptions.sites)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fie
 		return err
 	}
 	mayRely := func(key api.Key) bool { return exemptions.allows(key, exemption.UnnamedProxy) }
-	if !exempt || !slices.ContainsFunc(deployed, mayRely) {
+	if !exempt || !slices.ContainsFunc(exemptions.sites, mayRely) {
 		return fmt.Errorf("%s, whose settings may guard the routes; name its directory in .env, as in %s=../proxy, "+
 			"or set %[2]s=%s to serve the routes without that proxy's guards", p.unknownProxy, proxyVariable, noProxy)
 	}
@@ -82,22 +82,16 @@ func (p *Project) refuseUnnamedProxy(ctx context.Context, c Cluster, old api.Fie
 	return nil
 }
 
-// deployedSites returns the existing sites that an inventory lists.
-func (p *Project) deployedSites(ctx context.Context, c Cluster, old api.Fields) (sites []api.Key, err error) {
-	for line := range strings.FieldsSeq(old.String(inventoryField)) {
-		name, isSite := strings.CutPrefix(line, "Site/")
-		if !isSite {
-			continue
-		}
-
-		key := api.Key{Kind: "Site", Namespace: p.Namespace, Name: name}
+// existing returns those of some objects that exist.
+func existing(ctx context.Context, c Cluster, keys []api.Key) (found []api.Key, err error) {
+	for _, key := range keys {
 		o, err := get(ctx, c, key)
 		if err != nil {
 			return nil, err
 		}
 		if o != nil {
-			sites = append(sites, key)
+			found = append(found, key)
 		}
 	}
-	return sites, nil
+	return found, nil
 }

@@ -29,9 +29,9 @@ var (
 	// flag matches an option in the middle of a command. Its value is more than a word, which might be prose.
 	flag = lazy.Regexp(`(?:^|\s)--([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|(\w[^\s;"']*[\d~_][^\s;"']*))`)
 	// shortFlag matches the password that a common client takes after one letter.
-	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("']\s*|bin/|(?:CMD|CMD-SHELL|-c|exec)\s+)` + // where a command begins
+	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("'/]\s*|[^u\s]\s+)` + // after -u or gosu, the name is a user's
 		`(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
-		`(?:mongo(?:sh|dump|restore)?|sshpass)\s(?:[^\n;|&]*?\s)?-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
+		`(?:mongo(?:sh|dump|restore)?\s(?:[^\n;|&]*?\s)?|sshpass\s+)-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
 		`curl\b[^\n;|&]*?\s(?:-u|--user)\s+["']?[^\s:]*:)["']?([^\s"'$;-][^\s"';]*)`)
 	// element matches a setting in XML, whose name is that of the element or that in an attribute.
 	element = lazy.Regexp(`<(?:[\w:.-]+\s+(?:key|name)=["']([\w:.-]+)["']|([\w:.-]+))` +
