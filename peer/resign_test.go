@@ -40,3 +40,16 @@ func TestTheLastVoterKeepsItsSeatAndTheOthersReturnIfTheyStay(t *testing.T) {
 		t.Errorf("the voters are %v after the resignations have ended, want three", names)
 	}
 }
+
+func TestAVoterKeepsItsSeatWhileTheOthersHaveNoMajority(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(30 * time.Second)
+	c.cutOff(c.cores[2].i)
+	c.run(30 * time.Second)
+	c.cores[0].core.Step(c.now, Resign{Lasts: time.Minute})
+
+	c.run(30 * time.Second)
+	if _, names := c.voters(1); len(names) != 3 || !c.choose(1, "durable/x") {
+		t.Errorf("the voters are %v, want all three, and a majority", names)
+	}
+}

@@ -223,12 +223,15 @@ func (v *Voting) due() (next proposal, due bool) {
 	if _, reset := v.trust.Known.VoterSet(v.id); !v.resetAt.IsZero() || reset && v.set.Epoch > 1 || v.worn() {
 		return proposal{set: v.set.Next()}, true
 	}
-	if v.resigns() && len(v.set.Seats) > 1 {
+	if v.resigns() && v.isDispensable() {
 		return v.withoutSelf(), true
 	}
 	seating := seatingOf(v)
 	if candidates := seating.candidates(); len(candidates) > 0 {
 		return v.newcomer(candidates), true
+	}
+	if v.resigns() { // the others may return
+		return proposal{}, true
 	}
 	return seating.resignation()
 }

@@ -37,7 +37,7 @@ func (r Roster) resign(ctx context.Context) error {
 		return nil
 	}
 	return wire.Error(api.Errorf(api.TimedOut, "the other voters have not taken over from this machine, so it has not left; "+
-		"see `peer machine ls -o wide`, and try again"))
+		"start or remove the voters that `peer machine ls -o wide` shows as silent, and try again"))
 }
 
 // awaitEarlierRemovals waits until the removed machines have lost their seats, if that may take the vote of a machine. The removal of
