@@ -29,7 +29,7 @@ func (d deriver) podStates(r revisions, machines map[int]string, hasMoves bool) 
 	states := make(map[int]podState, len(d.pods))
 	for i, child := range d.pods {
 		p, c := child.Object, d.cluster
-		s := podState{Template: templates[i], State: child.String(), Completed: hasCompleted(p, c), InDoubt: isInDoubt(p, c)}
+		s := podState{Template: templates[i], State: child.String(), Completed: pod.HasCompleted(p, c), InDoubt: isInDoubt(p, c)}
 		s.TiedTo = tieOf(p, c)
 
 		index := int(parentOf(p).Slot())
@@ -99,11 +99,6 @@ func (d deriver) watchesProofs() bool {
 	isComplete := d.last.Newest == int64(history.Newest) && !d.last.Trial.Complete.IsZero()
 	replacesRevision := history.Previous > 0 && !isComplete
 	return (len(d.last.Proofs.Value) > 0 || replacesRevision) && features.Behind(d.cluster, features.Orderly) == ""
-}
-
-func hasCompleted(p *lifecycle.Object, c lifecycle.Cluster) bool {
-	_, code := pod.FailedExit(p.Results["container"].Outputs)
-	return code == 0 && !p.Deleted && pod.Finished(p, c) && !hasPorts(p.Fields)
 }
 
 // doubt is how long it may take until all other machines seem silent after a cut, or alive after its end.

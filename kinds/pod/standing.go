@@ -108,6 +108,12 @@ func Finished(o *lifecycle.Object, v lifecycle.Cluster) bool {
 		v.Done(withAwaited(o), "container")
 }
 
+// HasCompleted reports whether a pod has no ports, and has finished with success. It has done its work, and is not missed.
+func HasCompleted(o *lifecycle.Object, v lifecycle.Cluster) bool {
+	_, code := FailedExit(o.Results["container"].Outputs)
+	return code == 0 && !o.Deleted && Finished(o, v) && len(Ports(o.Fields)) == 0
+}
+
 // WaitsForMachine reports whether a pod stays on its machine however long that is silent. A pod with volumes
 // leaves only with them.
 func WaitsForMachine(pod api.Fields) bool {

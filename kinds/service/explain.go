@@ -161,6 +161,10 @@ func podFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		}}
 	}
 
+	if !slices.ContainsFunc(pods, func(o *lifecycle.Object) bool { return !pod.HasCompleted(o, s.Cluster) }) {
+		return nil
+	}
+
 	serving := pods.Serving(s)
 	ready := len(serving)
 	figures := map[string]string{"pods": strconv.Itoa(len(pods)), "ready": strconv.Itoa(ready)}
