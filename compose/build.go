@@ -126,6 +126,7 @@ func (p *Project) keepImages(ctx context.Context, c Cluster) error {
 			deployed := api.Fields(old.GetFields()).String(use.path)
 			if tag, _, pinned := strings.Cut(deployed, "@"); pinned && sameImage(tag, image) {
 				use.fields[use.path], shared = api.Str(deployed), cmp.Or(shared, deployed)
+				p.Seen[use.key] = api.Seen(old.GetId(), old.GetRev())
 			} else {
 				lacking = append(lacking, use)
 			}

@@ -153,6 +153,13 @@ func TestApplyKeepsTheDeployedImage(t *testing.T) {
 	}
 }
 
+func TestAnApplyThatKeepsAnImageIsRefusedAfterAnotherDeploy(t *testing.T) {
+	c := cluster{deploymentA: {"spec.containers.app.image": api.Str("localhost/p-a:latest@sha256:" + strings.Repeat("0", 64))}}
+	if p, _ := c.plan(t, "a: {build: ., image: 'localhost/p-a:latest'}", Options{}); p.Seen[deploymentA] == "" {
+		t.Errorf("the apply builds on %v, want the deployment too", p.Seen)
+	}
+}
+
 func TestSpecsBesideTheFilesGetTheDigestsOfTheBuilds(t *testing.T) {
 	const services = `a: {image: a, build: .}, b: {image: b}`
 	first, _ := cluster{}.plan(t, services, Options{Build: build})

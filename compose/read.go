@@ -56,8 +56,9 @@ type Project struct {
 	// Omitted lists the settings that have no effect, each with its place and the reason. Notes lists other things that
 	// a person should know. Both are sorted.
 	Omitted, Notes []string
-	// Seen is the state of the inventory that the objects build on, for the field seen of its edit. It is empty without a cluster.
-	Seen string
+	// Seen has the states of the objects that the specs build on, for the field seen of their edits: of the inventory, and of the
+	// workloads that keep their images. A state is empty without a cluster.
+	Seen map[api.Key]string
 	// Services describes the selected services, by name.
 	Services map[string]Service
 
@@ -253,7 +254,7 @@ func (p *conversion) convert(without []string) error {
 			return fmt.Errorf("there is no service %q%s", name, api.DidYouMean(name, p.source.ServiceNames()))
 		}
 	}
-	p.Seen = p.vars.stored.seen
+	p.Seen = map[api.Key]string{config.Key(p.Namespace, inventory): p.vars.stored.seen}
 	p.awaiting = awaitingIn(p.source.AllServices()) // first, so that a service that is not selected changes none that it waits for
 	p.revealLabels()
 	p.proxies = readProxies(p)

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -67,15 +66,12 @@ func (w *watcher) recordFailure(ctx context.Context, done *apiv1.ApplyResponse, 
 	}
 }
 
-// awaitOutcome waits until an object without pods has converged. For a workload, which has, it checks that no person holds it back.
+// awaitOutcome waits until an object without pods has converged.
 func (w *watcher) awaitOutcome(ctx context.Context, o *apiv1.Outcome) error {
 	for {
 		now, err := w.state(ctx, o.GetKey())
-		if now == nil { // also if the change has deleted it
+		if now == nil || hasPods(now.GetObject().GetFields()) { // also if the change has deleted it
 			return err
-		}
-		if hasPods(now.GetObject().GetFields()) {
-			return w.checkHeld(now.GetObject())
 		}
 		if ok, err := client.Holds(now, "converged"); ok || err != nil {
 			return err
@@ -151,26 +147,4 @@ func (w *watcher) overdue(ctx context.Context) error {
 		}
 	}
 	return timeoutError(late + ": the pods must stay ready for " + api.FormatDuration(steady))
-}
-
-// checkHeld fails if `peer roll` keeps all pods of a workload from its revision.
-func (s Session) checkHeld(o *apiv1.Object) error {
-	key, fields, status := client.KeyOf(o.GetKey()), api.Fields(o.GetFields()), api.Fields(o.GetStatus())
-	if fields.String("lifecycle.target") == api.TargetStopped {
-		s.Say("warning: %s is stopped, so no pod has tried the change; start it with `peer start %[1]s`", key)
-		return nil
-	}
-
-	isHeld := fields.Bool("lifecycle.paused") || (fields.Has("lifecycle.percent") && fields.Int("lifecycle.percent") < 100)
-	updated, replicas := status.Int("status.updated"), status.Int("status.replicas")
-	if !isHeld || updated >= replicas {
-		return nil
-	}
-
-	held := fmt.Sprintf("%s: %d of %d pods run the new revision; continue with `peer roll %[1]s 100%%`", key, updated, replicas)
-	if updated == 0 {
-		return errors.New(held)
-	}
-	s.Say("%s", held)
-	return nil
 }

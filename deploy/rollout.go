@@ -170,7 +170,7 @@ func (s Session) withRerun(e *apiv1.Edit, old *apiv1.Object) *apiv1.Edit {
 	fields[job.FieldRun] = api.Int(job.NextRun(spec, status))
 	return &apiv1.Edit{
 		Kind: e.GetKind(), Key: e.GetKey(), Fields: fields, Unset: e.GetUnset(), BaseRev: e.GetBaseRev(),
-		MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(),
+		MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(), Seen: e.GetSeen(),
 	}
 }
 

@@ -15,16 +15,11 @@ import (
 // ask returns the cluster's verdict.
 func (w *watcher) ask(ctx context.Context, workloads []*apiv1.ObjectState) (*apiv1.JudgeResponse, error) {
 	req := &apiv1.JudgeRequest{
-		ChangeSet: w.done.GetChangeSet(), Workloads: w.workloads, NeedsImages: w.FailOnMissingImage,
+		ChangeSet: w.done.GetChangeSet(), Outcomes: w.done.GetOutcomes(), Workloads: w.workloads, NeedsImages: w.FailOnMissingImage,
 		IdleMs: time.Since(w.progress).Milliseconds(), LimitMs: max(w.Timeout.Milliseconds(), 1),
 	}
 	if !w.began.IsZero() {
 		req.AgeMs = time.Since(w.began).Milliseconds()
-	}
-	for _, o := range w.done.GetOutcomes() {
-		if o.GetResult() != "unchanged" {
-			req.Objects = append(req.Objects, o.GetKey())
-		}
 	}
 
 	v, err := w.Peer.Judge(ctx, req)
@@ -35,6 +30,7 @@ func (w *watcher) ask(ctx context.Context, workloads []*apiv1.ObjectState) (*api
 }
 
 // askDuringUpgrade returns the verdict of a peer of the previous release. That only shows it in its workloads, and in its record.
+// It is needed while upgrades from 0.4.0 are supported.
 func (w *watcher) askDuringUpgrade(ctx context.Context, workloads []*apiv1.ObjectState) (*apiv1.JudgeResponse, error) {
 	if set := w.done.GetChangeSet(); set != "" {
 		end, err := w.Peer.FailRevision(ctx, &apiv1.FailRevisionRequest{ChangeSet: set})

@@ -86,7 +86,7 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 			v, err = w.ask(ctx, workloads)
 		}
 		if err != nil && time.Since(heard) > outage {
-			return "", err
+			return "", api.Errorf(api.NotInForce, "the change is written, but its rollout is not confirmed: %v", client.AsError(err))
 		}
 		if err != nil {
 			continue
@@ -96,7 +96,7 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 		switch state := verdict.State(v.GetState()); {
 		case state.HasFailed():
 			return w.explain(ctx, v, workloads, pods), ctx.Err()
-		case state == verdict.Unconfirmed, state == verdict.Replaced, state == verdict.Superseded:
+		case state.IsNotInForce():
 			return "", api.Errorf(api.NotInForce, "the change is not in force: %s", w.explain(ctx, v, workloads, pods))
 		case len(workloads) < len(w.workloads):
 			return "", api.Errorf(api.NotInForce, "someone has deleted a part of the rollout")
@@ -105,7 +105,11 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 		case !state.Runs():
 			unsteady = heard
 		default:
-			if failed, isOver := w.confirm(pods, heard.Sub(unsteady)); isOver {
+			failed, isOver := w.isSteady(pods, heard.Sub(unsteady))
+			if isOver && v.GetReason() != "" {
+				w.Say("%s", v.GetReason())
+			}
+			if isOver {
 				return failed, nil
 			}
 		}
@@ -129,8 +133,8 @@ func (w *watcher) show(ctx context.Context, pods []*apiv1.ObjectState, withTrans
 	return hasNews
 }
 
-// confirm reports whether pods that run have done so for long enough, or have passed or failed the watcher's check.
-func (w *watcher) confirm(pods []*apiv1.ObjectState, steadyFor time.Duration) (failed string, isOver bool) {
+// isSteady reports whether pods that run have done so for long enough, or have passed or failed the watcher's check.
+func (w *watcher) isSteady(pods []*apiv1.ObjectState, steadyFor time.Duration) (failed string, isOver bool) {
 	proven, lacking := w.check.all(pods)
 	if lacking == nil {
 		return "", proven || steadyFor > steady

@@ -21,7 +21,7 @@ func TestApplyWaitSucceedsOnlyIfTheChangeRuns(t *testing.T) {
 	says(t, apply(web("")+unused, "2m"), "exit code 0", "rolled out")
 
 	c.must(t, 1, "roll", "web", "pause")
-	says(t, apply(web("--lines=1"), "2m"), "exit code 1", "0 of 2 pods run the new revision")
+	says(t, apply(web("--lines=1"), "2m"), "exit code 8", "0 of 2 pods run the new revision")
 	c.must(t, 1, "roll", "web", "50%")
 	says(t, apply(web("--lines=1"), "2m"), "exit code 0", "1 of 2 pods run the new revision")
 	c.must(t, 1, "roll", "web", "100%")

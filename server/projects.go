@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,14 +22,14 @@ import (
 
 // Judge returns the verdict on a rollout. It writes nothing.
 func (s *Server) Judge(ctx context.Context, req *apiv1.JudgeRequest) (*apiv1.JudgeResponse, error) {
-	var objects, workloads []api.Key
-	for _, key := range req.GetObjects() {
-		objects = append(objects, wire.KeyOf(key))
+	rollout := project.Rollout{Set: req.GetChangeSet(), Revs: map[api.Key]string{}}
+	for _, o := range req.GetOutcomes() {
+		rollout.Revs[wire.KeyOf(o.GetKey())] = o.GetRev()
 	}
 	for _, key := range req.GetWorkloads() {
-		workloads = append(workloads, wire.KeyOf(key))
+		rollout.Workloads = append(rollout.Workloads, wire.KeyOf(key))
 	}
-	for _, key := range slices.Concat(objects, workloads) {
+	for _, key := range slices.AppendSeq(slices.Clone(rollout.Workloads), maps.Keys(rollout.Revs)) {
 		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Read, key)); fault != nil {
 			return nil, wire.Error(fault)
 		}
@@ -40,11 +41,10 @@ func (s *Server) Judge(ctx context.Context, req *apiv1.JudgeRequest) (*apiv1.Jud
 	}
 	var v project.Verdict
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		since := time.Time{}
 		if req.GetAgeMs() > 0 {
-			since = c.Cluster(nil).Now().Add(-time.Duration(req.GetAgeMs()) * time.Millisecond)
+			rollout.Since = c.Cluster(nil).Now().Add(-time.Duration(req.GetAgeMs()) * time.Millisecond)
 		}
-		v = project.Standing(c, project.Rollout{Set: req.GetChangeSet(), Objects: objects, Workloads: workloads, Since: since}, patience)
+		v = project.Standing(c, rollout, patience)
 		return nil
 	})
 

@@ -30,13 +30,17 @@ func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.A
 	change.Message = cmp.Or(req.GetMessage(), change.Message)
 	change.Snapshot = !req.GetNoSnapshot()
 	change.Record.Namespace, change.Record.TrialMs = key.Namespace, req.GetTrialMs()
-	return s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
+	out, err := s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
+	if api.CodeOf(err) == api.Conflict {
+		return nil, wire.Error(api.Errorf(api.Overtaken, "another change of the project came first; nothing was changed. Try again"))
+	}
+	return out, err
 }
 
 // Commit writes a change that no person has asked for. That needs a majority of the voters to have this machine's revisions of the
 // objects in basis. It checks no rights.
 func Commit(ctx context.Context, s *Server, author string, change project.Change, basis []api.Key) error {
-	if change.Whole != nil {
+	if change.Whole != nil && change.Whole.Settles != nil {
 		return s.changes.Settle(ctx, change)
 	}
 

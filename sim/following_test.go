@@ -27,6 +27,10 @@ type following struct {
 	broken  int // the build that crashes, or -1
 	// brokenIn limits the crashes to the workload of this name, unless it is "".
 	brokenIn string
+	// oneShot names a deployment whose pods end at once, as those of jobs do.
+	oneShot string
+	// hasTrials puts whole deploys on trial.
+	hasTrials bool
 	// programs has the builds that are the same program as another one, or with -1 lack the machines' processor.
 	programs map[int]int
 	// snapshotFault fails all snapshots, unless it is nil.
@@ -162,7 +166,7 @@ func (f *following) runContainer(m *machine, podID string) {
 	switch {
 	case c.spec.Digest == f.digest(f.broken) && (f.brokenIn == "" || f.brokenIn == owner):
 		m.host.exit(in, c, 1)
-	case kind == "job":
+	case kind == "job", owner == f.oneShot && owner != "":
 		m.host.exit(in, c, 0)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/data/project"
 	"starling.dev/starling/internal/spec/verdict"
@@ -61,6 +62,9 @@ func (f *following) deployWhole(at *machine, files version, prune bool) {
 	}
 
 	write := peer.Write{Author: "user:alice", Whole: &order.Draft{Project: api.DefaultNamespace}}
+	if f.hasTrials {
+		write.Audit = audit.Record{Action: audit.Change, Note: audit.Note{TrialMs: 1}}.Encode()
+	}
 	for _, key := range slices.SortedFunc(maps.Keys(files), api.Key.Compare) {
 		write.Edits = append(write.Edits, peer.Edit{Kind: peer.EditApply, Key: key, Fields: files[key]})
 	}

@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
 )
@@ -91,12 +90,13 @@ func (d *deployers) run(length time.Duration) {
 		}
 
 		d.waiting = slices.DeleteFunc(d.waiting, func(c deployCommand) bool {
-			rollout := project.Rollout{Set: c.of.Set, Objects: c.of.Keys(), Workloads: slices.SortedFunc(maps.Keys(c.files), api.Key.Compare)}
+			rollout := rolloutOf(c.of)
+			rollout.Workloads = slices.SortedFunc(maps.Keys(c.files), api.Key.Compare)
 			state := project.Standing(c.at.core, rollout, project.Patience{IsAttended: true}).State
 			if got := deployed(c.at); state.Runs() && !got.equals(c.files) {
 				d.t.Errorf("a deploy of %v succeeds while %s has %v", c.files, c.at.name, got)
 			}
-			return state.Runs() || state == verdict.Replaced || state == verdict.Superseded
+			return state.Runs() || state.IsNotInForce()
 		})
 	}
 }

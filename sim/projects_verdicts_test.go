@@ -15,10 +15,19 @@ import (
 func (f *following) wantStanding(r project.Revision, p project.Patience, state verdict.State, reason string) {
 	f.t.Helper()
 	p.IsAttended, p.Limit = true, 5*time.Minute
-	got := project.Standing(f.leader().core, project.Rollout{Set: r.Set, Objects: r.Keys()}, p)
+	got := project.Standing(f.leader().core, rolloutOf(r), p)
 	if got.State != state || !strings.Contains(got.Reason, reason) {
 		f.t.Fatalf("with %+v, the verdict is %+v; want %q because of %q", p, got, state, reason)
 	}
+}
+
+// rolloutOf returns the rollout that a command follows after it has written a revision.
+func rolloutOf(r project.Revision) project.Rollout {
+	of := project.Rollout{Set: r.Set, Revs: map[api.Key]string{}}
+	for _, p := range r.Parts {
+		of.Revs[p.Key] = p.History.RevName(p.Change)
+	}
+	return of
 }
 
 func (f *following) newest() project.Revision {

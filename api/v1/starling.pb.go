@@ -1883,7 +1883,7 @@ func (x *Turn) GetEntries() [][]byte {
 type JudgeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ChangeSet     string                 `protobuf:"bytes,1,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`        // may be empty
-	Objects       []*Key                 `protobuf:"bytes,2,rep,name=objects,proto3" json:"objects,omitempty"`                             // those of the change set
+	Outcomes      []*Outcome             `protobuf:"bytes,2,rep,name=outcomes,proto3" json:"outcomes,omitempty"`                           // of its write, also the unchanged ones
 	Workloads     []*Key                 `protobuf:"bytes,3,rep,name=workloads,proto3" json:"workloads,omitempty"`                         // that have to run, even if the change set leaves them alone
 	AgeMs         int64                  `protobuf:"varint,4,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`                   // without a change set: pods whose specs are older are not to blame; 0: all may be
 	IdleMs        int64                  `protobuf:"varint,5,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`                // how long the caller has seen no progress
@@ -1930,9 +1930,9 @@ func (x *JudgeRequest) GetChangeSet() string {
 	return ""
 }
 
-func (x *JudgeRequest) GetObjects() []*Key {
+func (x *JudgeRequest) GetOutcomes() []*Outcome {
 	if x != nil {
-		return x.Objects
+		return x.Outcomes
 	}
 	return nil
 }
@@ -1975,7 +1975,7 @@ func (x *JudgeRequest) GetNeedsImages() bool {
 type JudgeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// It goes on: rolling out | waiting | converting. It runs: held | works | worked. It has failed: failed | timed out | undone.
-	// It is not in force: unconfirmed | replaced | superseded.
+	// It is not in force: unconfirmed | replaced | superseded | mixed.
 	State         string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	Object        *Key   `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"` // the cause, if one is known
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -4345,7 +4345,7 @@ type Revision struct {
 	TimeMs        int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Message       string                 `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	Commit        string                 `protobuf:"bytes,6,opt,name=commit,proto3" json:"commit,omitempty"`   // in git; it ends in -dirty if the files had changes
-	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"` // rolling out | works | worked | failed | undone | deleted | applied (no outcome was recorded)
+	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"` // rolling out | works | worked | failed | undone | superseded | mixed | deleted | applied (no outcome was recorded)
 	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"` // why it has failed
 	Changes       []*HistoryEntry        `protobuf:"bytes,9,rep,name=changes,proto3" json:"changes,omitempty"`
 	Newest        bool                   `protobuf:"varint,10,opt,name=newest,proto3" json:"newest,omitempty"`
@@ -12126,11 +12126,11 @@ const file_starling_proto_rawDesc = "" +
 	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\":\n" +
 	"\x04Turn\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x18\n" +
-	"\aentries\x18\x02 \x03(\fR\aentries\"\xf7\x01\n" +
+	"\aentries\x18\x02 \x03(\fR\aentries\"\xfd\x01\n" +
 	"\fJudgeRequest\x12\x1d\n" +
 	"\n" +
-	"change_set\x18\x01 \x01(\tR\tchangeSet\x12*\n" +
-	"\aobjects\x18\x02 \x03(\v2\x10.starling.v1.KeyR\aobjects\x12.\n" +
+	"change_set\x18\x01 \x01(\tR\tchangeSet\x120\n" +
+	"\boutcomes\x18\x02 \x03(\v2\x14.starling.v1.OutcomeR\boutcomes\x12.\n" +
 	"\tworkloads\x18\x03 \x03(\v2\x10.starling.v1.KeyR\tworkloads\x12\x15\n" +
 	"\x06age_ms\x18\x04 \x01(\x03R\x05ageMs\x12\x17\n" +
 	"\aidle_ms\x18\x05 \x01(\x03R\x06idleMs\x12\x19\n" +
@@ -13327,7 +13327,7 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
 	2,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	2,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
-	2,   // 26: starling.v1.JudgeRequest.objects:type_name -> starling.v1.Key
+	7,   // 26: starling.v1.JudgeRequest.outcomes:type_name -> starling.v1.Outcome
 	2,   // 27: starling.v1.JudgeRequest.workloads:type_name -> starling.v1.Key
 	2,   // 28: starling.v1.JudgeResponse.object:type_name -> starling.v1.Key
 	8,   // 29: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse

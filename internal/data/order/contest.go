@@ -94,12 +94,7 @@ func (l Log) Contest(shareChange func(a, b string) bool) Contest {
 // Superseded returns the winner against each change set that has lost a settled contest. A settlement that has lost does not count.
 func (l Log) Superseded() map[string]string {
 	winners := map[string]string{}
-	hasSettlement := func(o *crdt.Object) bool { return o.Values()[fieldSupersedes] != "" }
-	if !slices.ContainsFunc(l.incarnations, hasSettlement) {
-		return winners
-	}
-
-	for _, e := range slices.Backward(l.entries()) {
+	for _, e := range slices.Backward(l.settlements()) {
 		if winners[e.set] != "" {
 			continue
 		}
@@ -108,6 +103,41 @@ func (l Log) Superseded() map[string]string {
 		}
 	}
 	return winners
+}
+
+// settlements returns the entries that have superseded any. Most logs have none, and are not decoded.
+func (l Log) settlements() []entry {
+	hasSettlement := func(o *crdt.Object) bool { return o.Values()[fieldSupersedes] != "" }
+	if !slices.ContainsFunc(l.incarnations, hasSettlement) {
+		return nil
+	}
+	return slices.DeleteFunc(l.entries(), func(e entry) bool { return !e.fields.Has(fieldSupersedes) })
+}
+
+// WonBy returns the settlements that a change set has won, and the sets that they have undone.
+func (l Log) WonBy(winner string) (sets []string) {
+	for _, e := range l.settlements() {
+		if e.fields.String(fieldWinner) == winner {
+			sets = slices.Concat(sets, []string{e.set}, e.fields.Strings(fieldSupersedes))
+		}
+	}
+	return sets
+}
+
+// Successor returns the first change set that a person has written on top of another, for some of the same objects, or "".
+func (l Log) Successor(set string) string {
+	g := l.graph()
+	i := slices.IndexFunc(g.entries, func(e entry) bool { return e.set == set })
+	if i < 0 {
+		return ""
+	}
+
+	for _, e := range g.entries[i+1:] {
+		if e.isChoice && e.sharesName(g.entries[i]) && g.past(e.id)[g.entries[i].id] {
+			return e.set
+		}
+	}
+	return ""
 }
 
 // Unknown returns the whole change sets that the author of another one did not have. It is empty if that one has no entry.

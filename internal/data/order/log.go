@@ -80,6 +80,8 @@ type Draft struct {
 	Project string
 	// Undoes names the failed change set that this one undoes, if any.
 	Undoes string `json:",omitempty"`
+	// After, if set, has the tips from which the change set was planned.
+	After []crdt.ID `json:",omitempty"`
 	// Settles is set if the change set undoes the losers of a contest.
 	Settles *Settlement `json:",omitempty"`
 }
@@ -94,7 +96,7 @@ type Settlement struct {
 // Accepts reports whether an entry may follow. While the log is not settled, only the settlement of its present tips may.
 func (l Log) Accepts(d Draft) bool {
 	if d.Settles == nil {
-		return l.IsSettled()
+		return l.IsSettled() && (d.After == nil || slices.Equal(d.After, l.Tips()))
 	}
 	return slices.Equal(d.Settles.Tips, l.Tips())
 }

@@ -3,7 +3,6 @@ package project
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -13,9 +12,7 @@ import (
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
 
@@ -26,7 +23,7 @@ type Change struct {
 	Record  audit.Record
 	// Snapshot says that the volumes concerned need snapshots first.
 	Snapshot bool
-	// Whole is set for a settlement.
+	// Whole is set for a settlement, and for a way back in one project.
 	Whole *order.Draft
 }
 
@@ -43,28 +40,6 @@ func (r Revision) pass() Change {
 		change.Edits = append(change.Edits, edit)
 	}
 	return change
-}
-
-// updatesOnTrial returns the parts whose deployments say that they are on trial with them.
-func (r Revision) updatesOnTrial() []Part {
-	return slices.DeleteFunc(slices.Clone(r.Parts), func(p Part) bool {
-		last, onTrial := LastUpdate(p.History)
-		return !onTrial || last.Change != p.Change
-	})
-}
-
-// LastUpdate returns the last update of a deployment, or zero, and whether that is in effect and has not proved to work.
-func LastUpdate(o *crdt.Object) (last crdt.Rev, onTrial bool) {
-	for _, rev := range o.Revs() {
-		isUpdate := slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Kind == crdt.OpSet && op.Path == update.FieldTrial })
-		if isUpdate && rev.IsRev && rev.Refused == "" && len(rev.Parents) > 0 { // the first revision may be another deployment's export
-			last = rev
-		}
-	}
-
-	now := api.Fields(o.Values())
-	inEffect := func(op crdt.Op) bool { return api.Below(op.Path, update.Images) && now[op.Path] == op.Value }
-	return last, !o.Deleted() && now.Has(update.FieldTrial) && slices.ContainsFunc(last.Ops, inEffect)
 }
 
 // Fail returns the change that records the failure of a revision. With goBack, it also undoes all of it, unless there is an
@@ -84,6 +59,9 @@ func (r Revision) Fail(c *peer.Core, reason string, goBack bool) (Change, *api.E
 			change.Edits = append(change.Edits, edit)
 		}
 		change.Edits = append(change.Edits, r.undoVariables()...)
+		if name := r.namespace(); name != "" { // no deploy may come between
+			change.Whole = &order.Draft{Project: name, Undoes: r.Set, After: peer.OrderOf(c, name).Tips()}
+		}
 	}
 
 	for _, p := range r.updatesOnTrial() {
@@ -91,16 +69,9 @@ func (r Revision) Fail(c *peer.Core, reason string, goBack bool) (Change, *api.E
 		if i < 0 {
 			i, change.Edits = len(change.Edits), append(change.Edits, p.patch())
 		}
-		change.Edits[i].Fields[update.FieldFailure] = api.Str(failurePrefix(p.Number) + reason)
+		change.Edits[i].Fields[update.FieldFailure] = api.Str(fmt.Sprintf("revision %d: %s", p.Number, reason))
 	}
 	return change, nil
-}
-
-func failurePrefix(revision uint64) string { return fmt.Sprintf("revision %d: ", revision) }
-
-// HasFailedUpdate reports whether the fields of a deployment say that the update which made one of its revisions has failed.
-func HasFailedUpdate(f api.Fields, revision uint64) bool {
-	return strings.HasPrefix(f.String(update.FieldFailure), failurePrefix(revision))
 }
 
 // undoable returns the parts that go back after a failure. The inventory of a Compose project lists the new objects too.
@@ -155,51 +126,4 @@ func (p Part) undo() (peer.Edit, *api.Error) {
 		}
 	}
 	return edit, nil
-}
-
-// Obstacle returns why a revision must not be undone without a person's decision, or "".
-func (r Revision) Obstacle(c *peer.Core) string {
-	if len(r.undoable()) == 0 {
-		return "there is no earlier version to go back to"
-	}
-
-	if later := r.overtaken(c); later.Key != (api.Key{}) {
-		return fmt.Sprintf("someone has changed %s since", later.Key)
-	}
-
-	var reasons []string
-	for _, w := range r.workloads(c) {
-		if reason := w.dataAtRisk(); reason != "" {
-			reasons = append(reasons, reason)
-		}
-	}
-	return strings.Join(reasons, ", and ")
-}
-
-// overtaken returns the last change that may be the cause of a failure instead of the revision, or else a part that a later change
-// has replaced. It is zero if there is neither.
-func (r Revision) overtaken(c *peer.Core) (last Part) {
-	for _, w := range r.workloads(c) {
-		if p := w.laterChange(c, r); p.Stamp > last.Stamp {
-			last = p
-		}
-	}
-	if i := slices.IndexFunc(r.Parts, func(p Part) bool { return p.changesSpec() && p.isReplaced(c) }); i >= 0 && last.Stamp == 0 {
-		return r.Parts[i]
-	}
-	return last
-}
-
-// dataAtRisk returns why an older program may not suit a workload's data any more, or "". A job that has failed is no reason: the
-// programs that wait for it still run, and can't restart until it is back.
-func (w workload) dataAtRisk() string {
-	switch {
-	case w.isRunningJob():
-		return fmt.Sprintf("%s still runs, and may be changing data", w.Object.Key)
-	case w.isJob() && w.Eval.Verdict == lifecycle.Converged && job.Completed(w.Object):
-		return fmt.Sprintf("%s has succeeded, and may have changed data", w.Object.Key)
-	case !w.isJob() && w.neverGoesBack() && w.hasNewImage() && w.mayHaveRun():
-		return fmt.Sprintf("the new image of %s may have run, and changed data", w.Object.Key)
-	}
-	return ""
 }

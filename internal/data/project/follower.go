@@ -158,19 +158,19 @@ func (f *Follower) discoverUpdates(c *peer.Core, now time.Time) map[string]bool 
 			continue
 		}
 		seen, _ := c.See(o.Key)
-		last, onTrial := LastUpdate(seen.Folded)
-		if !onTrial {
+		last := LastUpdate(seen.Folded)
+		if !last.IsOnTrial() {
 			continue
 		}
 
-		set := rollback.SetOf(last)
+		set := rollback.SetOf(last.Rev)
 		if f.trials[set] == nil {
 			f.trials[set] = &trial{namespace: o.Key.Namespace, seen: now, progress: now}
 		}
 		if !sets[set] { // a deployment that is still on trial keeps it open
 			f.trials[set].recorded = ""
 		}
-		if HasFailedUpdate(o.Fields, last.Number) {
+		if last.State == verdict.Failed {
 			f.trials[set].recorded = verdict.Failed
 		}
 		sets[set] = true
@@ -193,7 +193,11 @@ func (t *trial) revision(c *peer.Core, set string) (Revision, bool) {
 // step returns the change that ends a trial, if one is due.
 func (t *trial) step(c *peer.Core, set string) (change Change, due bool) {
 	r, found := t.revision(c, set)
-	now, later, isUpdate := c.Cluster(nil).Now(), r.overtaken(c), len(r.updatesOnTrial()) > 0
+	if found && !peer.OrderOf(c, r.namespace()).IsSettled() { // its pods may have a mixture of specs
+		return change, false
+	}
+
+	now, later, isUpdate := c.Cluster(nil).Now(), r.laterChange(c), len(r.updatesOnTrial()) > 0
 	if !found || (later.Stamp > 0 && !isUpdate) { // an update has to end, since it holds up the next
 		t.recorded = verdict.Replaced
 		return change, false

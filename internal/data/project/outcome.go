@@ -36,8 +36,8 @@ type Outcome struct {
 	origin int
 }
 
-// HasFailed reports whether the revision is unfit to go back to.
-func (o Outcome) HasFailed() bool {
+// isUnfit reports whether the revision is unfit to go back to.
+func (o Outcome) isUnfit() bool {
 	return o.State.HasFailed() || o.State == verdict.Superseded
 }
 

@@ -41,11 +41,11 @@ func (p podState) isChangedSince(stamp uint64) bool {
 
 // isAtWork reports whether it is on its way and has not failed with its current spec, or waits for a reason that no revision has caused.
 func (p podState) isAtWork() bool {
-	blameless := []string{api.VolumeConverting, api.VolumeRestoring, api.NoMajority}
+	waits := []string{api.VolumeConverting, api.VolumeRestoring, api.NoMajority}
 	if p.isSilent() {
 		return false
 	}
-	if slices.Contains(blameless, p.Eval.Trouble().Code) {
+	if slices.Contains(waits, p.Eval.Trouble().Code) {
 		return true
 	}
 

@@ -44,7 +44,7 @@ func Restore(c *peer.Core, namespace, to string) (rollback.Change, *api.Error) {
 	if len(r.Edits) == 0 {
 		return rollback.Change{}, r.nothingToDo(namespace, outcomes, target)
 	}
-	if outcomes[target].HasFailed() && outcomes[target].State != verdict.Superseded {
+	if outcomes[target].State.HasFailed() {
 		r.warn("revision %d has failed before", target+1)
 	}
 
@@ -141,7 +141,7 @@ func NoSuch(namespace string) *api.Error {
 // previous returns the index of the last revision before another that has neither failed nor left the project empty, or -1.
 func previous(outcomes []Outcome, before int) int {
 	for i, o := range slices.Backward(outcomes[:before]) {
-		if !o.HasFailed() && !o.isEmpty {
+		if !o.isUnfit() && !o.isEmpty {
 			return i
 		}
 	}
@@ -220,6 +220,9 @@ func (r *restore) add(key api.Key) *api.Error {
 		r.keptJobs = append(r.keptJobs, seen.Object.Fields)
 		r.warn("%s stays, like the data that it may have migrated; `peer rollback %[1]s --to %d` runs the earlier one", key, edit.Restores)
 	default:
+		if exists && !edit.Deletes() {
+			rollback.CompleteRollout(seen.Object, edit.Fields)
+		}
 		edit.Undo = true
 		r.Edits = append(r.Edits, edit)
 	}

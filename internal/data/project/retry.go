@@ -42,7 +42,7 @@ func NeverServed(c *peer.Core, p rollback.Point) bool {
 // a later one may merely have scaled the failed program.
 func (r Revision) hasServed(c *peer.Core, o Outcome, isFirst bool, until time.Time) bool {
 	switch {
-	case o.HasFailed():
+	case o.isUnfit():
 		return false
 	case o.isRollback:
 		return until.Sub(r.Time()) > longestTrial

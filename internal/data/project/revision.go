@@ -141,13 +141,16 @@ func (p Part) isUpdate() bool {
 	})
 }
 
-// isReplaced reports whether a later change has taken over. An update lasts while the object has its images.
-func (p Part) isReplaced(c *peer.Core) bool {
+// isReplaced reports whether a later change has taken over. An update lasts while the object has its images. Some change sets
+// don't count.
+func (p Part) isReplaced(c *peer.Core, without []string) bool {
 	if all := c.Incarnations(p.Key); all[len(all)-1].ID() != p.History.ID() || (p.History.Deleted() && !p.Deletes) {
 		return true
 	}
 	if !p.isUpdate() {
-		return slices.ContainsFunc(p.History.Revs(), func(rev crdt.Rev) bool { return rev.IsRev && p.isFollowedBy(rev) })
+		return slices.ContainsFunc(p.History.Revs(), func(rev crdt.Rev) bool {
+			return rev.IsRev && p.isFollowedBy(rev) && !slices.Contains(without, rollback.SetOf(rev))
+		})
 	}
 
 	now := p.History.Values()

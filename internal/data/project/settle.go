@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 )
 
 // Whole change sets that were written concurrently have merged field by field, into a mixture of their versions. A settlement
@@ -133,8 +134,9 @@ func (s *settlement) findTouchedData(r Revision) {
 		}
 
 		w := workload{Seen: seen, part: p}
+		w.pods, _ = podsOf(s.core, seen)
 		switch {
-		case w.isJob() && !job.RunsLater(seen.Object.Fields):
+		case w.isJob() && !job.RunsLater(seen.Object.Fields), !w.isJob() && w.changesPods(p) && w.hasFinished():
 			s.mix("%s of change set %s may have changed data", p.Key, r.Set)
 		case !w.isJob() && w.neverGoesBack() && w.hasNewImage():
 			s.mix("the image that change set %s gave %s may have changed data", r.Set, p.Key)
@@ -183,8 +185,35 @@ func (s *settlement) add(key api.Key) {
 	case slices.Contains(s.migrated, key) && !wanted.Deletes() && !s.hasProgramOfWinner(wanted):
 		s.mix("%s stays, since its earlier program may not suit that data", key)
 	default:
+		if slices.Contains(s.migrated, key) && !wanted.Deletes() && seen.Kind.Table.RunsToEnd && !s.hasRun(seen, wanted.Fields) {
+			wanted.Fields[job.FieldRun] = api.Int(job.NextRun(seen.Object.Fields, seen.Object.Status()))
+		}
 		s.edits = append(s.edits, wanted)
 	}
+}
+
+// hasRun reports whether a job has started a pod with a spec, as far as the losers' specs differ from that. Concurrent revisions have
+// the same number, so the run of a loser would count for the winner.
+func (s *settlement) hasRun(of engine.Seen, spec api.Fields) bool {
+	var contested []string
+	for _, p := range partsOf(s.core, of.Object.Key) {
+		for _, op := range p.Ops {
+			if s.isLoser(p.Rev) && api.Below(op.Path, "spec.containers") && op.Value != spec[op.Path] {
+				contested = append(contested, op.Path)
+			}
+		}
+	}
+
+	hasRunSpec := func(o *crdt.Object) bool {
+		values := o.Values()
+		differs := func(path string) bool { return values[path] != spec[path] }
+		container, _ := o.Register("container")
+		return len(container.Outputs) > 0 && !slices.ContainsFunc(contested, differs)
+	}
+	pods, _ := podsOf(s.core, of)
+	return len(contested) == 0 || slices.ContainsFunc(pods, func(p podState) bool {
+		return slices.ContainsFunc(s.core.Incarnations(p.Object.Key), hasRunSpec)
+	})
 }
 
 // keepHolder treats a volume or a secret that both sides have created. The one with the name stays, since the data and its passwords

@@ -2,20 +2,23 @@ package project
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/data/order"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/peer"
 )
 
 // Rollout names the work that a command waits for.
 type Rollout struct {
-	// Set is its change set, or "". Objects has the keys of that.
-	Set     string
-	Objects []api.Key
+	// Set is its change set, or "". Revs has the revision of each object that it names, as of that set, whether it changes it or not.
+	Set  string
+	Revs map[api.Key]string
 	// Workloads lists those that have to run, even if the change set leaves them alone.
 	Workloads []api.Key
 	// Since stands for the time of the change set, if there is none. Pods whose specs are older are not to blame.
@@ -24,22 +27,55 @@ type Rollout struct {
 
 // Standing returns the verdict for a command, which also has to learn whether its change is in force.
 func Standing(c *peer.Core, of Rollout, p Patience) Verdict {
-	r, found := findAmong(c, of.Set, of.Objects)
+	r, found := findAmong(c, of.Set, slices.SortedFunc(maps.Keys(of.Revs), api.Key.Compare))
+	if found {
+		if v, isContested := r.contested(c, p); isContested {
+			return v
+		}
+		if end := r.End(c); verdict.State(end.Outcome).HasFailed() {
+			return Verdict{State: verdict.State(end.Outcome), Reason: end.Detail}
+		}
+	}
+
+	if key, isReplaced := of.replaced(c, r.Parts); isReplaced {
+		return because(verdict.Replaced, key, fmt.Sprintf("a later change has replaced this one; see `peer history %s`", key))
+	}
 	if !found {
 		return judge(c, workloadsOf(c, of.Workloads, nil, stampOf(of.Since)), of.Since, p)
 	}
-
-	if v, isContested := r.contested(c, p); isContested {
-		return v
-	}
-	if end := r.End(c); verdict.State(end.Outcome).HasFailed() {
-		return Verdict{State: verdict.State(end.Outcome), Reason: end.Detail}
-	}
-	if i := slices.IndexFunc(r.Parts, func(p Part) bool { return p.isOverwritten(c) }); i >= 0 {
-		key := r.Parts[i].Key
-		return because(verdict.Replaced, key, fmt.Sprintf("a later change has replaced this one; see `peer history %s`", key))
-	}
 	return r.Judge(c, p, of.Workloads...)
+}
+
+// replaced returns an object that has lost a value of the rollout. A workload counts even if the change set has found it as wanted.
+func (of Rollout) replaced(c *peer.Core, parts []Part) (api.Key, bool) {
+	for _, p := range parts {
+		if p.isOverwritten(c) {
+			return p.Key, true
+		}
+	}
+	for _, w := range workloadsOf(c, of.Workloads, nil, 0) {
+		if rev := of.Revs[w.Object.Key]; rev != "" && w.hasLostValueOf(rev) {
+			return w.Object.Key, true
+		}
+	}
+	return api.Key{}, false
+}
+
+// hasLostValueOf reports whether the pods' spec lacks a value that it had in a revision. Updates of images don't count.
+func (w workload) hasLostValueOf(rev string) bool {
+	heads, err := w.Folded.ParseRev(rev)
+	if err != nil { // a concurrent revision has got the same number, and contested has judged that
+		return false
+	}
+
+	then, _ := w.Folded.SpecAt(heads...) // they were just found
+	now := w.Folded.Values()
+	for path, value := range then {
+		if now[path] != value && w.reachesPods(path) && !api.Below(path, update.Images) {
+			return true
+		}
+	}
+	return false
 }
 
 // contested returns the verdict on a revision that has lost against a concurrent one, or that is still merged with one.
@@ -49,17 +85,23 @@ func (r Revision) contested(c *peer.Core, p Patience) (v Verdict, isContested bo
 		return v, false
 	}
 
+	log := peer.OrderOf(c, namespace)
 	switch winner := Winners(c, namespace)[r.Set]; {
 	case winner != "":
 		const format = "change set %s was written at the same time, and has won; see `peer history project/%s`"
 		return Verdict{State: verdict.Superseded, Reason: fmt.Sprintf(format, winner, namespace)}, true
-	case peer.OrderOf(c, namespace).IsSettled():
+	case r.isMixed(log):
+		return Verdict{State: verdict.Mixed, Reason: "a change that was written at the same time has left the project mixed: " + log.Mixed()}, true
+	case log.IsSettled():
 		return v, false
 	case p.Limit > 0 && p.Idle > p.Limit:
 		return because(verdict.Unconfirmed, r.Parts[0].Key, "it is merged with a concurrent change until the voters settle that"), true
 	}
 	return Verdict{State: verdict.Waiting}, true
 }
+
+// isMixed reports whether the revision has won a contest, of whose losers some effects stay.
+func (r Revision) isMixed(log order.Log) bool { return log.Mixed() != "" && len(log.WonBy(r.Set)) > 0 }
 
 // isOverwritten reports whether the object no longer has a value that the change gave its spec.
 func (p Part) isOverwritten(c *peer.Core) bool {

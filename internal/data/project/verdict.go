@@ -46,14 +46,14 @@ func (r Revision) Judge(c *peer.Core, p Patience, also ...api.Key) Verdict {
 
 // judge combines the verdicts of some workloads. A failure that a deployment or a job has recorded comes first.
 func judge(c *peer.Core, all []workload, began time.Time, p Patience) Verdict {
-	var late []workload
-	steady, isHeld := began, false
+	var late, held []workload
+	steady := began
 	for _, w := range all {
 		switch reason := w.finalFailure(); {
 		case reason != "":
 			return because(verdict.Failed, w.Object.Key, reason)
 		case w.isIdle() && (w.Eval.Verdict == lifecycle.Converged || !p.IsAttended):
-			isHeld = true
+			held = append(held, w)
 		case w.Eval.Verdict == lifecycle.Converged && w.Eval.Silent == "" && len(w.converting) == 0:
 			steady = latest(steady, w.steadySince())
 		default:
@@ -64,12 +64,33 @@ func judge(c *peer.Core, all []workload, began time.Time, p Patience) Verdict {
 	switch {
 	case len(late) > 0:
 		return p.judgeLate(c, all, late)
-	case isHeld:
-		return Verdict{State: verdict.Held}
+	case len(held) > 0:
+		return p.judgeHeld(held)
 	case c.Cluster(nil).Now().Sub(steady) > deployment.Probation:
 		return Verdict{State: verdict.Worked}
 	}
 	return Verdict{State: verdict.Works}
+}
+
+// judgeHeld returns the verdict once all workloads run the revision but those that people hold back. The reason has a line for each.
+func (p Patience) judgeHeld(held []workload) Verdict {
+	var lines []string
+	for _, w := range held {
+		key, status := w.Object.Key, w.Object.Status()
+		updated, replicas := status.Int("status.updated"), status.Int("status.replicas")
+		share := fmt.Sprintf("%d of %d pods run the new revision; continue with `peer roll %s 100%%`", updated, replicas, key)
+
+		switch {
+		case w.Object.Fields.String("lifecycle.target") == api.TargetStopped:
+			lines = append(lines, fmt.Sprintf("warning: %s is stopped, so no pod has tried the change; start it with `peer start %[1]s`", key))
+		case updated >= replicas:
+		case updated == 0 && p.IsAttended:
+			return because(verdict.Unconfirmed, key, share)
+		default:
+			lines = append(lines, fmt.Sprintf("%s: %s", key, share))
+		}
+	}
+	return Verdict{State: verdict.Held, Reason: strings.Join(lines, "\n")}
 }
 
 // judgeLate returns the verdict while some workloads don't run the revision yet.

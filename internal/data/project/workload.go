@@ -101,8 +101,18 @@ func (w workload) isStarted() bool {
 
 // changesPods reports whether a change of the workload reaches its pods. A new number of replicas, for one, does not.
 func (w workload) changesPods(p Part) bool {
-	rollout := w.Kind.Rollout
-	return p.IsRev && (rollout == nil || slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return rollout.Covers(op.Path) }))
+	return p.IsRev && slices.ContainsFunc(p.Ops, func(op crdt.Op) bool { return w.reachesPods(op.Path) })
+}
+
+func (w workload) reachesPods(path string) bool {
+	return w.Kind.Rollout == nil || w.Kind.Rollout.Covers(path)
+}
+
+// hasFinished reports whether a pod has run the revision to its end, as a migration does that is no job.
+func (w workload) hasFinished() bool {
+	return slices.ContainsFunc(w.pods, func(p podState) bool {
+		return p.isChangedSince(w.since) && p.hasEnded() && p.Eval.Goal == api.TargetReady && p.Eval.Verdict == lifecycle.Converged
+	})
 }
 
 // isIdle reports whether a person keeps a workload from running its newest spec in all pods.
@@ -176,14 +186,13 @@ func (w workload) mayHaveRun() bool {
 	return wasComplete || slices.ContainsFunc(w.pods, func(p podState) bool { return p.isChangedSince(w.since) && p.mayRunItsSpec() })
 }
 
-// laterChange returns the last change since a revision that reaches the pods: of their spec, or of their configs and secrets. It is
-// zero if there is none.
-func (w workload) laterChange(c *peer.Core, r Revision) (last Part) {
-	since := r.stamp()
+// laterChange returns the last change since a clock reading that reaches the pods: of their spec, or of their configs and secrets. It is
+// zero if there is none. Some change sets don't count.
+func (w workload) laterChange(c *peer.Core, since uint64, without []string) (last Part) {
 	for _, key := range append(pod.Sources(w.Object.Key.Namespace, w.Object.Fields), w.Object.Key) {
 		for _, p := range partsOf(c, key) {
 			reaches := p.changesSpec() && (key != w.Object.Key || w.changesPods(p))
-			if reaches && p.Stamp > max(since, last.Stamp) {
+			if reaches && p.Stamp > max(since, last.Stamp) && !slices.Contains(without, rollback.SetOf(p.Rev)) {
 				last = p
 			}
 		}

@@ -165,7 +165,7 @@ func withHalts(c *peer.Core, specs []peer.Edit, revised []api.Key, r volume.Rest
 		fields := api.Fields{volume.FieldRestore: r.OfWorkload(revisionAfter(c, key, i >= 0))}
 		o, exists := c.Cluster(nil).Object(key)
 		if exists = exists && !o.Deleted; exists && slices.Contains(revised, key) {
-			completeRollout(o, fields)
+			CompleteRollout(o, fields)
 		}
 
 		switch {
@@ -191,8 +191,8 @@ func revisionAfter(c *peer.Core, key api.Key, changed bool) uint64 {
 	return seen.Folded.Number()
 }
 
-// completeRollout gives all pods of a deployment its restored spec. Otherwise some would get the revision before that.
-func completeRollout(o *lifecycle.Object, fields api.Fields) {
+// CompleteRollout gives all pods of a deployment its restored spec. Otherwise some would get the revision before that.
+func CompleteRollout(o *lifecycle.Object, fields api.Fields) {
 	if o.Fields.Has(deployment.FieldPercent) && o.Fields.Int(deployment.FieldPercent) < 100 {
 		fields[deployment.FieldPercent] = api.Int(100)
 	}

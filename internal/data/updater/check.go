@@ -153,7 +153,7 @@ func (u *Updater) withoutTried(ctx context.Context, moves []move) ([]move, error
 	defer cancel()
 
 	moves = slices.DeleteFunc(moves, func(m move) bool {
-		return slices.ContainsFunc(m.behind, func(c container) bool { return c.isSetBy(c.of.last, m.image()) })
+		return slices.ContainsFunc(m.behind, func(c container) bool { return c.isSetBy(c.of.last.Rev, m.image()) })
 	})
 	for i, m := range moves {
 		for _, c := range m.behind {

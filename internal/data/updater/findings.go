@@ -12,35 +12,29 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/internal/spec/verdict"
 	"starling.dev/starling/peer"
 )
 
-// failure is the state of a deployment whose last update has failed. It is zero for any other.
-type failure struct {
-	// paused means that the update is still in effect, and undone that the last revision has undone it.
-	paused, undone bool
-	// withData is the command that restores the data, if there are snapshots, and a new program has run.
-	withData string
-}
-
-func failureOf(c *peer.Core, s *subject) (f failure) {
-	if !project.HasFailedUpdate(s.fields, s.last.Number) {
-		return f
-	}
-
-	hasRun, set := true, rollback.SetOf(s.last)
-	f.paused = s.onTrial
-	if undoing, ok := lastRevision(s.history); ok && sets(undoing, update.FieldFailure) {
+// commandWithData returns [subject.withData].
+func commandWithData(c *peer.Core, s *subject) string {
+	set, hasRun := rollback.SetOf(s.last.Rev), s.last.State == verdict.Failed
+	if undoing, isUndone := s.undoing(); isUndone {
 		at := timeOf(undoing)
 		end := project.ReadNotes(peer.AuditTrailBetween(c, at.Add(-time.Minute), at)).End(set)
-		f.undone, hasRun = true, end.HasRun || end.Ends == "" // earlier releases wrote no notes
+		hasRun = end.HasRun || end.Ends == "" // earlier releases wrote no notes
 	}
-	if !hasRun || (!f.paused && !f.undone) {
-		return f
+	if !hasRun {
+		return ""
 	}
+	return rollback.CommandWithData(c, set)
+}
 
-	f.withData = rollback.CommandWithData(c, set)
-	return f
+// undoing returns the revision that has undone the last update, unless another one has followed.
+func (s *subject) undoing() (crdt.Rev, bool) {
+	rev, _ := lastRevision(s.history)
+	isFailure := func(op crdt.Op) bool { return op.Path == update.FieldFailure }
+	return rev, s.last.State == verdict.Undone && slices.ContainsFunc(rev.Ops, isFailure)
 }
 
 func lastRevision(o *crdt.Object) (crdt.Rev, bool) {
@@ -52,17 +46,13 @@ func lastRevision(o *crdt.Object) (crdt.Rev, bool) {
 	return crdt.Rev{}, false
 }
 
-func sets(rev crdt.Rev, path string) bool {
-	return slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Kind == crdt.OpSet && op.Path == path })
-}
-
 func timeOf(rev crdt.Rev) time.Time { return time.UnixMilli(crdt.Millis(rev.HLC)) }
 
 func findings(s *subject, now time.Time) (list []finding.Finding) {
-	switch {
-	case s.failure.paused:
+	switch _, isUndone := s.undoing(); {
+	case s.last.State == verdict.Failed:
 		list = append(list, paused(s))
-	case s.failure.undone:
+	case isUndone:
 		list = append(list, undone(s, now))
 	}
 
@@ -74,10 +64,10 @@ func findings(s *subject, now time.Time) (list []finding.Finding) {
 
 // paused has its command in the sentence, too, since `why` gives only the remedy of the pod's own failure.
 func paused(s *subject) finding.Finding {
-	remedy := finding.Run("Fix the cause, or go back with %s.", "peer rollback "+rollback.SetOf(s.last))
-	if s.failure.withData != "" {
+	remedy := finding.Run("Fix the cause, or go back with %s.", "peer rollback "+rollback.SetOf(s.last.Rev))
+	if s.withData != "" {
 		remedy = finding.Run("The new program may have changed the data. %s restores the program and the data from before "+
-			"the update, and sets later writes aside.", s.failure.withData)
+			"the update, and sets later writes aside.", s.withData)
 	}
 	return finding.Finding{
 		Object: s.key, Code: update.CodePaused, Severity: finding.Critical, Remedy: remedy,
@@ -91,10 +81,10 @@ func undone(s *subject, now time.Time) finding.Finding {
 		Sentence: fmt.Sprintf("an update of %s has failed, and was undone; %s", s.key, s.fields.String(update.FieldFailure)),
 		Remedy:   finding.Run("The tag's next image will be tried. To try this one again, run %s.", updateCommand(s)),
 	}
-	if s.failure.withData != "" {
-		f.Remedy = finding.Run("If the new program has changed the data, %s restores that, and sets later writes aside.", s.failure.withData)
+	if s.withData != "" {
+		f.Remedy = finding.Run("If the new program has changed the data, %s restores that, and sets later writes aside.", s.withData)
 	}
-	if now.Sub(timeOf(s.last)) > 24*time.Hour {
+	if now.Sub(timeOf(s.last.Rev)) > 24*time.Hour {
 		f.Severity = finding.Notice
 	}
 	return f

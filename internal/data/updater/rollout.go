@@ -143,8 +143,8 @@ func volumesOnTrial(c *peer.Core) map[api.Key]api.Key {
 		if !o.Fields.Has(update.FieldTrial) {
 			continue
 		}
-		if s := subjectOf(c, o.Key); s != nil && s.onTrial {
-			point, _ := rollback.FindSet(c, rollback.SetOf(s.last)) // an update without volumes has no snapshots
+		if s := subjectOf(c, o.Key); s != nil && s.last.IsOnTrial() {
+			point, _ := rollback.FindSet(c, rollback.SetOf(s.last.Rev)) // an update without volumes has no snapshots
 			for _, snapshot := range point.Snapshots {
 				byVolume[snapshot.Volume] = o.Key
 			}
@@ -159,7 +159,7 @@ func (u *Updater) obstacleTo(c *peer.Core, key api.Key, jobs []*lifecycle.Object
 	switch {
 	case s == nil:
 		return fmt.Errorf("%s was deleted", key)
-	case s.onTrial && slices.ContainsFunc(s.containers, func(c container) bool { return len(c.running) > 0 }):
+	case s.last.IsOnTrial() && slices.ContainsFunc(s.containers, func(c container) bool { return len(c.running) > 0 }):
 		return fmt.Errorf("the last update of %s has not proved to work; `peer update %s` goes ahead", key, key)
 	case s.unfit != "":
 		return fmt.Errorf("the rollout of %s %s", key, s.unfit)

@@ -31,10 +31,9 @@ type subject struct {
 	// unfit says why a further revision must wait, or is "".
 	unfit string
 
-	// last is the last update, or zero. onTrial means that it is in effect, and has not proved to work yet.
-	last    crdt.Rev
-	onTrial bool
-	failure failure
+	last project.Update
+	// withData is the command that restores the data after the last update has failed, if there are snapshots, and a new program has run.
+	withData string
 
 	*memory // nil for an update that a person asks for
 }
@@ -59,7 +58,7 @@ func followers(c *peer.Core) (list []*subject) {
 	for _, o := range scheduled {
 		if s := subjectOf(c, o.Key); s != nil {
 			s.containers = slices.DeleteFunc(s.containers, func(c container) bool { return !update.IsInRegistry(c.tag) })
-			s.failure = failureOf(c, s)
+			s.withData = commandWithData(c, s)
 			list = append(list, s)
 		}
 	}
@@ -75,7 +74,7 @@ func subjectOf(c *peer.Core, key api.Key) *subject {
 
 	o, cluster := seen.Object, c.Cluster(nil)
 	s := &subject{key: key, kind: seen.Kind.Table, id: o.ID, fields: o.Fields.Clone(), status: o.Status().Clone(), history: seen.Folded}
-	s.last, s.onTrial = project.LastUpdate(s.history)
+	s.last = project.LastUpdate(s.history)
 	pods := []lifecycle.ChildState{{Object: o}}
 	if !s.kind.HasContainers {
 		pods = cluster.Children(o, s.kind.Parent)

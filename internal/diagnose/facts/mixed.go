@@ -2,6 +2,7 @@ package facts
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"starling.dev/starling/internal/data/project"
@@ -10,7 +11,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// mixedCheck returns the check that names each mixed project at its first deployment. The machine that settles projects runs it.
+// mixedCheck returns the check that names each mixed project at its first workload or site. The machine that settles projects runs it.
 func mixedCheck(core *peer.Driver) observe.Check {
 	return observe.NewCheck("the order of changes", 30*time.Second, func(ctx context.Context) (found []finding.Finding, err error) {
 		err = core.Query(ctx, func(c *peer.Core) {
@@ -24,7 +25,7 @@ func mixedCheck(core *peer.Driver) observe.Check {
 
 func mixedProjects(c *peer.Core) (found []finding.Finding) {
 	seen := map[string]bool{}
-	for _, o := range c.Objects("Deployment") {
+	for _, o := range slices.Concat(c.Objects("Deployment"), c.Objects("Job"), c.Objects("Pod"), c.Objects("Site")) {
 		name := o.Key.Namespace
 		if o.Deleted || seen[name] {
 			continue

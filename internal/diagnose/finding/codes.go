@@ -49,7 +49,7 @@ func General() []Doc {
 		{PeerMute, "A silent machine answers a ping, but no connection to its peer's port. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
 		{ProjectMixed, "Two deploys or rollbacks of a project were written at the same time, as in a partition. One has won, but the " +
-			"other may have changed data, or has deleted something that stays deleted. The next deploy, apply or rollback ends this."},
+			"other may have changed data, or has deleted something that stays deleted. The next deploy or rollback ends this."},
 		{TunnelCarried, "WireGuard's packets travel through a connection, usually by way of a third machine. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
 		{VotersInOneZone, "One zone has at least half of the voters, so the others have no majority without it."},

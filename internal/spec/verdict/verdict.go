@@ -34,5 +34,10 @@ const (
 // Runs reports whether the workloads run the revision.
 func (s State) Runs() bool { return s == Held || s == Works || s == Worked }
 
+// IsNotInForce reports whether the rollout has ended without a failure, and without the workloads running the revision as a whole.
+func (s State) IsNotInForce() bool {
+	return s == Unconfirmed || s == Replaced || s == Superseded || s == Mixed
+}
+
 // HasFailed reports whether the rollout has failed.
 func (s State) HasFailed() bool { return s == Failed || s == TimedOut || s == Undone }

@@ -43,7 +43,7 @@ func ApplyCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 
-			return from.inTurn(c, func() (bool, error) { return applyFiles(cmd, c, from, wait, note, output) })
+			return from.retryIfOvertaken(c, func() (bool, error) { return applyFiles(cmd, c, from, wait, note, output) })
 		},
 	}
 	from.flags(cmd)

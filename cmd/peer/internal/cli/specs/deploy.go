@@ -23,14 +23,14 @@ const deployHelp = "Build the images of a Compose file or a Dockerfile, send the
 	"The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n\n" +
 	"The command succeeds when all pods have been ready for three seconds. A Dockerfile with one port and no HEALTHCHECK is\n" +
 	"ready when that port accepts connections. A failed job runs again; scheduled and manual jobs are neither started nor\n" +
-	"awaited. The cluster watches for another minute, and after an interruption it finishes the rollout or goes back.\n\n" +
+	"awaited. The cluster watches for another minute, also after an interruption, and goes back if a pod fails.\n\n" +
 	"It fails if a container fails three times in a row (for a minute, if several services change), a job fails, or a\n" +
 	"deployment rejects its revision. A missing image may be loaded or pushed until --timeout; `peer compose up` fails\n" +
-	"after three attempts to get it. It exits with 8, and undoes nothing, if another change replaces this one, or if only\n" +
-	"silent machines hold it up until --timeout.\n\n" +
-	"After a failure, all changed objects go back, and new ones stay. None goes back if a job of the deploy has succeeded or\n" +
-	"still runs, if a new image has started in a workload whose spec.rollback is 0s, as by default with volumes, or if\n" +
-	"someone has changed one of them since. The command then says what runs which revision, and how to go back.\n\n" +
+	"after three attempts to get it. It exits with 8, and undoes nothing, if another change replaces this one, if a pause\n" +
+	"keeps it from all pods, or if it is not confirmed: only silent machines hold it up until --timeout, or the peer is gone.\n\n" +
+	"After a failure, all changed objects go back, and new ones stay. None goes back if a job still runs, if a job or a\n" +
+	"pod has run to its end, if a new image has started in a workload whose spec.rollback is 0s, as by default with\n" +
+	"volumes, or if another deploy or change has followed. The command then says what runs which revision, and how to go back.\n\n" +
 	fromDockerHelp
 
 // DeployCommand returns `peer deploy`.
@@ -71,7 +71,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 				return planDeploy(cmd, c, from)
 			}
 			from.compose.Build = d.Build
-			return from.inTurn(c, func() (bool, error) { return deployFiles(ctx, c, d, from, target{dir, name}, note) })
+			return from.retryIfOvertaken(c, func() (bool, error) { return deployFiles(ctx, c, d, from, target{dir, name}, note) })
 		},
 	}
 	from.flags(cmd)

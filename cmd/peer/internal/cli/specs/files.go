@@ -28,8 +28,8 @@ func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []
 	s.compose.Adoption = takeover.Finished(c.Conn.Peer())
 	specs, edits, project, err := readProject(ctx, c, s)
 	for _, e := range edits {
-		if key := client.KeyOf(e.GetKey()); project != nil && compose.IsInventory(key) && key.Namespace == project.Namespace {
-			e.Seen = project.Seen
+		if project != nil {
+			e.Seen = project.Seen[client.KeyOf(e.GetKey())]
 		}
 	}
 	return specs, edits, err

@@ -12,8 +12,8 @@ import (
 // mostReadings is how often a command reads its files while other changes of the project come first.
 const mostReadings = 5
 
-// inTurn calls write, which reads files and applies them, again if another change has come between. isWritten means that it has not.
-func (s sources) inTurn(c *command.Parts, write func() (isWritten bool, err error)) error {
+// retryIfOvertaken calls write, which reads files and applies them, again if another change has come between. isWritten means that it has not.
+func (s sources) retryIfOvertaken(c *command.Parts, write func() (isWritten bool, err error)) error {
 	for reading := 1; ; reading++ {
 		isWritten, err := write()
 		if isWritten || !client.Is(err, api.Overtaken) || reading == mostReadings || slices.Contains(s.files, terminal.StdinName) {

@@ -20,10 +20,11 @@ const rollbackHelp = "Restore an earlier spec as a new revision, for one object,
 	"had failed before its deletion, or that a percentage had held back. `peer history` lists revisions and change sets.\n" +
 	"It prints which revision is back, and what that has changed.\n\n" +
 	"A project gets the specs, images and configs of its last earlier revision that has not failed, or of --to, and loses the\n" +
-	"objects that it did not have then, except in the namespace default. The command waits until the pods run. Secrets,\n" +
-	"volumes, the Namespace, and switches such as a stop stay. So does a job whose newer version has succeeded, since an\n" +
-	"older migration may fail on its data. Without --to, it skips revisions in which the project was deleted, and refuses\n" +
-	"if the newest revision is a rollback itself.\n\n" +
+	"objects that it did not have then, except in the namespace default. A pause of their rollouts ends. The command waits\n" +
+	"until the pods run, and exits with 8 if the rollback is replaced or not confirmed. Secrets, volumes, the Namespace, and\n" +
+	"switches such as a stop stay. So does a job whose newer version has succeeded, since an older migration may fail on its\n" +
+	"data. Without --to, it skips revisions in which the project was deleted, and refuses if the newest revision is a\n" +
+	"rollback itself.\n\n" +
 	"No rollback deletes a volume or a secret. One that was deleted in the last 24 hours comes back with its data.\n\n" +
 	"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
 	"The newer data is set aside; the same command undoes that. The name of a project stands for its last such change set.\n\n" +

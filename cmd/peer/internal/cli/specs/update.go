@@ -16,7 +16,7 @@ import (
 
 const updateHelp = "Give the workloads of a project the images that their tags have now, as one revision. With the name of a\n" +
 	"deployment, a job or a single pod, look up only its tags. It needs no spec.update, and does not wait for a schedule or a minAge.\n\n" +
-	"The volumes get snapshots first. A failure is treated as by `peer deploy`. Scheduled and manual jobs get the images for\n" +
+	"The volumes get snapshots first. Failures and exit codes are as in `peer deploy`. Scheduled and manual jobs get the images for\n" +
 	"their next runs. Any other job gets them only if it is named or a deployment depends on it, and then runs first. Images\n" +
 	"with a digest stay. An image that was loaded under a registry's name counts before the registry's, unless the containers\n" +
 	"have run it before. Updated containers keep their images through applies."
