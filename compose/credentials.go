@@ -64,10 +64,19 @@ func (v *variables) isUsedAsCredential(project *types.Project, name, text string
 			s = project.DisabledServices[at.service]
 		}
 		whole := value(s.Environment[at.name])
-		if slices.Contains(o.Uses, name) && (isSecretPart(text, at.name, whole) || standsForCredential(at.name, o.outline, name, text)) {
+		if !slices.Contains(o.Uses, name) {
+			continue
+		}
+		isPassedOn := whole == text && v.isPasswordOfCommand(at.name, text)
+		if isPassedOn || isSecretPart(text, at.name, whole) || standsForCredential(at.name, o.outline, name, text) {
 			return true
 		}
 	}
+	return v.isPasswordOfCommand(name, text)
+}
+
+// isPasswordOfCommand reports whether a command has a variable, of the files or of its container, in the place of a credential.
+func (v *variables) isPasswordOfCommand(name, text string) bool {
 	return slices.ContainsFunc(v.commands, func(outline string) bool { return standsForCredential("", outline, name, text) })
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/envfile"
 )
 
@@ -167,8 +168,12 @@ func (v *variables) unmarkWords(service, setting string, words []string) {
 			words[i], v.words[wordAt(service, setting, i)], outlines[i] = text, o, o.outline
 		}
 	}
-	v.commands = append(v.commands, strings.Join(outlines, " "))
+	outline := shellVariable().ReplaceAllString(strings.Join(outlines, " "), envfile.Hole+"$1$2"+envfile.Hole)
+	v.commands = append(v.commands, outline)
 }
+
+// shellVariable matches a variable that the container's shell inserts, which a Compose file writes as $$NAME.
+var shellVariable = lazy.Regexp(`\$(\w+)|\$\{(\w+)\}`)
 
 func (v *variables) unmarkEnvironment(env types.MappingWithEquals) map[string]origin {
 	origins := map[string]origin{}

@@ -114,7 +114,7 @@ func (p *conversion) sealPieces(at entry, text string, uses []string) string {
 	for i, piece := range anyReference().Split(text, -1) {
 		switch {
 		case piece == "":
-		case isNamedCredential(at.name, piece) || p.hasCredential(piece, uses):
+		case isNamedCredential(at.name, piece), p.vars.isPasswordOfCommand(at.name, piece), p.hasCredential(piece, uses):
 			sealed.WriteString(p.storeCredential(name, piece))
 		default:
 			sealed.WriteString(p.storeVersion(at.name, piece))

@@ -120,6 +120,9 @@ func TestAVariableThatIsUsedAsACredentialIsStoredAsOne(t *testing.T) {
 		`healthcheck: {test: "redis-cli -p ${RP} ping"}`:           false,
 		`command: "sh -c 'pg_dump --no-password ${RP} > x'"`:       false,
 		`command: "sudo -u mongo mkdir -p ${RP}"`:                  false,
+		`environment: [RP], command: "sh -c 'redis-cli -a $$RP'"`:  true,
+		`environment: {X: $RP}, command: "redis-cli -a $${X}"`:     true,
+		`environment: {X: $RP}, command: "redis-cli -p $${X}"`:     false,
 		`command: [redis-server, --dir, "${RP}"]`:                  false,
 		`environment: {MODE: "${RP}"}`:                             false,
 	} {
@@ -127,6 +130,15 @@ func TestAVariableThatIsUsedAsACredentialIsStoredAsOne(t *testing.T) {
 		if got := strings.Contains(fmt.Sprint(p.Objects[deploymentA]), referenceTo("RP")); got != want {
 			t.Errorf("%s gives %v, want a credential: %t", settings, p.Objects[deploymentA], want)
 		}
+	}
+}
+
+func TestAValueOfAnEnvFileIsACredentialIfAShellPassesItAsOne(t *testing.T) {
+	c := cluster{}
+	const file = `services: {a: {image: a, env_file: a.env, command: "sh -c 'redis-server --requirepass $$X'"}}`
+	c.mustDeploy(t, file, checkout{files: map[string]string{"a.env": "X=word"}})
+	if got := c[deploymentA].String(app + "env.X"); strings.Contains(got, "@") {
+		t.Errorf("X is %s, a version of an ordinary value", got)
 	}
 }
 
