@@ -17,7 +17,7 @@ const closedServer = `{kind: Deployment, name: till, namespace: store, spec: {re
 // A project admits its own pods from their first packet, and others only by its owner's line, or by an exemption.
 func TestProjectsAreClosedToEachOther(t *testing.T) {
 	c := need(t)
-	c.remove(t, "site/store/desk", "deployment/store/till", "pod/store/early", "pod/news/early", "pod/news/near", "pod/news/far")
+	c.remove(t, "site/store/desk", "deployment/store/till", "pod/store/early", "pod/store/stock", "pod/news/early", "pod/news/near", "pod/news/far")
 	inProject := func(project, spec string) string { return "namespace: " + project + "\n" + spec }
 	c.apply(t, 1, "alice", join(
 		fmt.Sprintf(closedServer, ""), "{kind: Site, name: desk, namespace: store, spec: {internal: true, to: \"till:http\"}}\n",
@@ -59,6 +59,16 @@ func TestProjectsAreClosedToEachOther(t *testing.T) {
 	newsGets(greeting, greeting)
 	said := c.awaitInWhy(t, exemption, "from pod/news/far to TCP port 8080 of deployment/store/till", ask)
 	says(t, said.out, line, "peer delete "+exemption)
+
+	other := "m1"
+	if before.status("machine") == other {
+		other = "m2"
+	}
+	c.apply(t, 1, "alice", inProject("store", podOn("stock", other, "")))
+	stock := c.awaitReady(t, 1, "pod/store/stock").url(t)
+	said = c.awaitInWhy(t, exemption, "of pod/store/stock", func() { c.fetch(t, "news/near", stock) })
+	says(t, said.out, "of deployment/store/till")
+
 	c.must(t, 1, "delete", exemption)
 	newsGets("connection refused", "403")
 

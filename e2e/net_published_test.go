@@ -118,6 +118,7 @@ func TestPublishedPortsAreGuarded(t *testing.T) {
 		t.Fatalf("the apply says %v", applied)
 	}
 	c.awaitText(t, 2, "deployment/guarded/db", whyOnly("^converged: (?s:.*)"+notice))
+	says(t, c.ask(t, 2, "", "why", "project/guarded").String(), "the firewall of m3 closes 18090/tcp")
 	c.must(t, 3, "doctor", "--fix", "--yes")
 	s.awaitSeen(t, "tcp", further, 18090, closed)
 

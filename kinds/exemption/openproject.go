@@ -13,7 +13,7 @@ func openProject() Topic {
 	return Topic{
 		Name: OpenProject, Keeps: "admits the pods of all other projects",
 		Before: "Name the projects that call its pods or internal sites in `admit` of a deployment or service, or in `x-admit` of a " +
-			"Compose file; `peer why` of the exemption lists their connections, except those to internal sites.",
+			"Compose file; `peer why --details` of the exemption lists their connections, except those to internal sites.",
 		Uses: func(c lifecycle.Cluster) (uses []Use) {
 			for _, o := range workloads(c) {
 				uses = append(uses, wholeProject(o.Key.Namespace))

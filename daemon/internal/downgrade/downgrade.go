@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -46,9 +47,12 @@ type need struct {
 // needOf returns the highest need of a cluster.
 func needOf(c lifecycle.Cluster, topics []exemption.Topic) need {
 	if lost := exemption.Needed(c, topics); len(lost) > 0 && !exemption.Upgrading(c) {
-		key := slices.MinFunc(slices.Collect(maps.Keys(lost)), api.Key.Compare)
-		const harm = "has less safe defaults, which newer objects would get; to accept that, list them in %s: %s"
-		return need{features.Privacy, fmt.Sprintf(harm, key, lost[key][exemption.FieldCovers])}
+		var lists []string
+		for _, key := range slices.SortedFunc(maps.Keys(lost), api.Key.Compare) {
+			lists = append(lists, fmt.Sprintf("in %s: %s", key, lost[key][exemption.FieldCovers]))
+		}
+		const harm = "has less safe defaults, which newer objects would get; to accept that, list them "
+		return need{features.Privacy, harm + strings.Join(lists, "; ")}
 	}
 
 	highest := need{features.Floor, "is older than " + features.FloorRelease + "; go back one release at a time"}

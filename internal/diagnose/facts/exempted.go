@@ -59,7 +59,7 @@ func (n *Network) checkExempted(c policy.Connections, now time.Time) (list []fin
 	}
 
 	for _, project := range slices.Sorted(maps.Keys(byProject)) {
-		facts := network.OpenProject{Exemption: exemption.Key(project, exemption.OpenProject), Calls: byProject[project]}
+		facts := network.OpenProject{Exemption: exemption.Key(project, exemption.OpenProject), Machine: n.Self(), Calls: byProject[project]}
 		slices.SortFunc(facts.Calls, func(a, b network.Call) int {
 			return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Protocol, b.Protocol))
 		})

@@ -26,7 +26,7 @@ var exemptionUsed = rules.Rule[OpenProject]{
 			}
 		}
 		return []finding.Finding{{
-			Object: p.Exemption, Severity: finding.Notice,
+			Object: p.Exemption, Topic: p.Exemption.String(), Severity: finding.Notice, Details: finding.Details{Check: p.Machine},
 			Sentence: "other projects use this exemption; it alone admits the connections " + firstOf(calls),
 			Remedy:   finding.Advise("To keep them, add %s.", firstOf(lines)),
 		}}

@@ -99,6 +99,7 @@ type Metadata struct {
 // OpenProject holds the connections to a machine's pods that only the exemption of their project has admitted.
 type OpenProject struct {
 	Exemption api.Key
+	Machine   string
 	Calls     []Call
 }
 

@@ -26,7 +26,7 @@ var portFirewalled = rules.Rule[Firewalled]{
 			return nil
 		}
 		return []finding.Finding{{
-			Object: f.Workload, Details: finding.Details{Advice: true},
+			Object: f.Workload, Topic: f.Workload.String(), Details: finding.Details{Advice: true, Check: f.Machine},
 			Sentence: fmt.Sprintf("the firewall of %s closes %s", f.Machine, finding.List(f.Ports)),
 			Remedy:   finding.Run("To admit everybody, run %s as root on "+f.Machine+".", strings.Join(f.Commands, " && ")),
 		}}

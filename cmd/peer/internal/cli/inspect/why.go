@@ -86,6 +86,10 @@ func (q question) explainWorst(ctx context.Context, c *command.Parts, namespace 
 		c.Term.Print(c.Term.Style().Forks(got.GetApps()))
 	}
 
+	if q.output == "" {
+		defer command.PrintClosedPorts(ctx, c, writtenByPeople(got.GetObjects()))
+	}
+
 	troubled := withProblems(namespace, got.GetProblems())
 	worst := worstObject(got.GetObjects())
 	if len(troubled) > 0 {
@@ -111,6 +115,16 @@ func (q question) explainWorst(ctx context.Context, c *command.Parts, namespace 
 		c.Term.Say("this is the worst of %d problems; `peer apps` lists them", len(troubled))
 	}
 	return byStates(q.strict, got.GetObjects())
+}
+
+// writtenByPeople returns the objects that have no parent.
+func writtenByPeople(states []*apiv1.ObjectState) (objects []*apiv1.Object) {
+	for _, s := range states {
+		if client.ParentID(s.GetObject()) == "" {
+			objects = append(objects, s.GetObject())
+		}
+	}
+	return objects
 }
 
 // withProblems returns an object for each problem that needs a person, the worst first.

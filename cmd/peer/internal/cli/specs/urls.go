@@ -17,7 +17,7 @@ const urlsTimeout = 2 * time.Second
 
 // printURLs says where the edited objects are reached, and where not. It names each URL once, if possible with its app.
 func printURLs(ctx context.Context, c *command.Parts, edits []*apiv1.Edit) {
-	defer printClosedPorts(ctx, c, edits)
+	defer command.PrintClosedPorts(ctx, c, edits)
 
 	ctx, cancel := context.WithTimeout(ctx, urlsTimeout)
 	defer cancel()

@@ -1,4 +1,4 @@
-package specs
+package command
 
 import (
 	"context"
@@ -7,23 +7,28 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/kinds/pod"
 )
 
 // firewallsTimeout bounds the questions about firewalls, for which all machines run their checks.
 const firewallsTimeout = 5 * time.Second
 
-// printClosedPorts names the host ports of the edited workloads that a machine's firewall closes, and the commands that open them.
-func printClosedPorts(ctx context.Context, c *command.Parts, edits []*apiv1.Edit) {
+// withSpec is an object or an edit.
+type withSpec interface {
+	GetKey() *apiv1.Key
+	GetFields() map[string]string
+}
+
+// PrintClosedPorts names the host ports of some workloads that a machine's firewall closes, and the commands that open them.
+func PrintClosedPorts[T withSpec](ctx context.Context, c *Parts, workloads []T) {
 	ctx, cancel := context.WithTimeout(ctx, firewallsTimeout)
 	defer cancel()
 
-	peer, answers := c.Conn.Peer(), make([]*apiv1.WhyResponse, len(edits))
+	peer, answers := c.Conn.Peer(), make([]*apiv1.WhyResponse, len(workloads))
 	var asking sync.WaitGroup
-	for i, e := range edits {
+	for i, e := range workloads {
 		if pod.HasHostPorts(e.GetFields()) {
-			asking.Go(func() { answers[i], _ = peer.Why(ctx, &apiv1.WhyRequest{Key: e.GetKey()}) }) // the change is written anyway
+			asking.Go(func() { answers[i], _ = peer.Why(ctx, &apiv1.WhyRequest{Key: e.GetKey()}) }) // it only adds advice
 		}
 	}
 	asking.Wait()
