@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/site"
 )
 
 // isExempt is [exemption.Covers] for a client. A fork takes the files of its source, so it has the source's exemptions for those.
@@ -58,22 +59,24 @@ func relianceOf(ctx context.Context, c Cluster, namespace string) (reliance, err
 	last, err := lastOf(ctx, c, config.Key(namespace, inventory))
 	r := reliance{earlier: inputsOf(last.GetFields()), used: map[string][]string{}}
 	for line := range strings.FieldsSeq(api.Fields(last.GetFields()).String(inventoryField)) {
-		if name, isSite := strings.CutPrefix(line, "Site/"); isSite {
-			r.sites = append(r.sites, api.Key{Kind: "Site", Namespace: namespace, Name: name})
+		key := api.Key{Namespace: namespace}
+		key.Kind, key.Name, _ = strings.Cut(line, "/")
+		if site.Is(key) {
+			r.sites = append(r.sites, key)
 		}
 	}
 	return r, err
 }
 
 // allows reports whether the labels of a site may use an exemption.
-func (r reliance) allows(site api.Key, topic string) bool {
-	in, isRecorded := r.earlier[lineOf(site)]
-	return slices.Contains(r.sites, site) && (!isRecorded || slices.Contains(in.Exemptions, topic))
+func (r reliance) allows(key api.Key, topic string) bool {
+	in, isRecorded := r.earlier[lineOf(key)]
+	return slices.Contains(r.sites, key) && (!isRecorded || slices.Contains(in.Exemptions, topic))
 }
 
 // use records that the labels of a site use an exemption.
-func (r reliance) use(site api.Key, topic string) {
-	r.used[lineOf(site)] = append(r.used[lineOf(site)], topic)
+func (r reliance) use(key api.Key, topic string) {
+	r.used[lineOf(key)] = append(r.used[lineOf(key)], topic)
 }
 
 // keepOpen keeps all exemptions for the sites without a record that route to one of some services, whose labels the apply lacks.

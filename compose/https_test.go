@@ -174,13 +174,13 @@ func TestAServiceOfAnotherSiteKeepsNoExemptionOpen(t *testing.T) {
 	}
 }
 
-// takenDown is a cluster whose deleted objects can still be read by their time.
-type takenDown struct {
+// afterDown is a cluster whose deleted objects can still be read by their time.
+type afterDown struct {
 	cluster
 	deleted cluster
 }
 
-func (c takenDown) Get(ctx context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+func (c afterDown) Get(ctx context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
 	if r.GetAt() != "" {
 		return c.deleted.Get(ctx, r)
 	}
@@ -190,7 +190,7 @@ func (c takenDown) Get(ctx context.Context, r *apiv1.GetRequest) (*apiv1.GetResp
 func TestAnExemptionCountsAfterDownAsBefore(t *testing.T) {
 	for _, relying := range []string{secureRoute + "}}", ruleLabel + "}}" + onExternal} {
 		for hasRelied, before := range map[bool]cluster{true: withUnknownLabels(t), false: withPlainLabels(t)} {
-			c := takenDown{cluster: cluster{}, deleted: before}
+			c := afterDown{cluster: cluster{}, deleted: before}
 			c.exempt(exemption.PlainSites, exemption.Use{Object: siteKey("p", "a.test")})
 			c.exempt(exemption.UnnamedProxy, exemption.OfProject("p"))
 

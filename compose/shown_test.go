@@ -116,6 +116,7 @@ func TestAVariableThatIsUsedAsACredentialIsStoredAsOne(t *testing.T) {
 		`command: "timeout 5 redis-cli -a ${RP} ping"`:             true,
 		`command: "gosu mysql mysqldump -p${RP} shop"`:             true,
 		`command: "redis-server --masterauth ${RP}"`:               true,
+		`command: "wait-for-it.sh -h mongo -p ${RP}"`:              false,
 		`command: "sshpass -e ssh -p ${RP} backup"`:                false,
 		`healthcheck: {test: "redis-cli -p ${RP} ping"}`:           false,
 		`command: "sh -c 'pg_dump --no-password ${RP} > x'"`:       false,

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/base/rpc"
@@ -42,9 +43,13 @@ func (w *watcher) askDuringUpgrade(ctx context.Context, workloads []*apiv1.Objec
 	v := &apiv1.JudgeResponse{State: string(verdict.Works)}
 	for _, s := range workloads {
 		converged, failure := client.Holds(s, "converged")
+		spec, status := api.Fields(s.GetObject().GetFields()), api.Fields(s.GetObject().GetStatus())
+		isHeld := spec.Bool("lifecycle.paused") || spec["lifecycle.percent"] == "0"
 		switch key := s.GetObject().GetKey(); {
 		case failure != nil:
 			return &apiv1.JudgeResponse{State: string(verdict.Failed), Object: key, Reason: failure.Error()}, nil
+		case converged && isHeld && status.Int("status.updated") == 0 && status.Int("status.replicas") > 0:
+			v = &apiv1.JudgeResponse{State: string(verdict.Unconfirmed), Object: key, Reason: "no pod runs the new revision"}
 		case !converged && time.Since(w.progress) > w.Timeout:
 			v = &apiv1.JudgeResponse{State: string(verdict.Unconfirmed), Object: key, Reason: "the rollout makes no progress"}
 		case !converged:

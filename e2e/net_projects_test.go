@@ -17,7 +17,8 @@ const closedServer = `{kind: Deployment, name: till, namespace: store, spec: {re
 // A project admits its own pods from their first packet, and others only by its owner's line, or by an exemption.
 func TestProjectsAreClosedToEachOther(t *testing.T) {
 	c := need(t)
-	c.remove(t, "site/store/desk", "deployment/store/till", "pod/store/early", "pod/store/stock", "pod/news/early", "pod/news/near", "pod/news/far")
+	c.remove(t, "site/store/desk", "deployment/store/till", "pod/store/early", "pod/store/stock",
+		"pod/news/early", "pod/news/near", "pod/news/far")
 	inProject := func(project, spec string) string { return "namespace: " + project + "\n" + spec }
 	c.apply(t, 1, "alice", join(
 		fmt.Sprintf(closedServer, ""), "{kind: Site, name: desk, namespace: store, spec: {internal: true, to: \"till:http\"}}\n",

@@ -94,13 +94,13 @@ func planFailure(ctx context.Context, c *peer.Core, req *apiv1.FailRevisionReque
 	if fault != nil {
 		return change, nil, fault
 	}
-	if req.GetReason() != "" && !verdict.State(end.Outcome).HasFailed() {
+	if req.GetReason() != "" && !end.Outcome.HasFailed() {
 		change, fault = r.Fail(c, req.GetReason(), req.GetGoBack())
 		end = change.Record
 	}
 
 	out = &apiv1.FailRevisionResponse{}
-	if state := verdict.State(end.Outcome); state.HasFailed() {
+	if state := end.Outcome; state.HasFailed() {
 		out.Reason, out.Undone, out.Report = end.Detail, state == verdict.Undone, strings.Join(r.Report(c, end), "\n")
 	}
 	return change, out, fault

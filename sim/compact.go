@@ -87,7 +87,9 @@ func (w *World) withdraw() {
 // mayBeWithdrawn reports whether a change is a result other than a volume's claim. A claim is the log's only proof that the volume has
 // data. A manager that withdraws it and then loses its disk has deleted the volume, and no invariant keeps a manager from that.
 func mayBeWithdrawn(ch crdt.Change) bool {
-	isClaim := func(op crdt.Op) bool { return op.Register != nil && len(api.Fields(op.Register.Outputs).Keys("status.claims")) > 0 }
+	isClaim := func(op crdt.Op) bool {
+		return op.Register != nil && len(api.Fields(op.Register.Outputs).Keys("status.claims")) > 0
+	}
 	return len(ch.Ops) > 0 && ch.Ops[0].Kind == crdt.OpResult && !slices.ContainsFunc(ch.Ops, isClaim)
 }
 

@@ -29,8 +29,8 @@ type following struct {
 	brokenIn string
 	// oneShot names a deployment whose pods end at once, as those of jobs do.
 	oneShot string
-	// hasTrials puts whole deploys on trial.
-	hasTrials bool
+	// hasTrials puts whole deploys on trial. With isUnordered, they get no entry in the project's order, as in 0.4.0.
+	hasTrials, isUnordered bool
 	// programs has the builds that are the same program as another one, or with -1 lack the machines' processor.
 	programs map[int]int
 	// snapshotFault fails all snapshots, unless it is nil.

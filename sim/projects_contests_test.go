@@ -62,6 +62,9 @@ func (f *following) deployWhole(at *machine, files version, prune bool) {
 	}
 
 	write := peer.Write{Author: "user:alice", Whole: &order.Draft{Project: api.DefaultNamespace}}
+	if f.isUnordered {
+		write.Whole = nil
+	}
 	if f.hasTrials {
 		write.Audit = audit.Record{Action: audit.Change, Note: audit.Note{TrialMs: 1}}.Encode()
 	}

@@ -27,7 +27,7 @@ func (f *following) wantObstacle(want string) {
 }
 
 func (f *following) recordedOutcome(revision int) verdict.State {
-	return verdict.State(project.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome)
+	return project.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome
 }
 
 func TestAStopHidesNoRunOfAnImage(t *testing.T) {

@@ -34,6 +34,7 @@ func (f *following) begin(at *machine, text string) project.Rollout {
 	f.runFor(time.Second)
 
 	of := project.Rollout{Revs: map[api.Key]string{}, Workloads: slices.SortedFunc(maps.Keys(files), api.Key.Compare)}
+	of.Workloads = slices.DeleteFunc(of.Workloads, func(key api.Key) bool { return key.Kind == "Config" })
 	if all := project.Revisions(at.core, api.DefaultNamespace); len(all) > before {
 		of.Set = all[len(all)-1].Set
 	}
@@ -52,7 +53,9 @@ func (f *following) wantVerdict(of project.Rollout, state verdict.State, reason 
 	}
 }
 
-func webAndWorker(web, worker int) string { return withBuild("web", "", web) + withBuild("worker", "", worker) }
+func webAndWorker(web, worker int) string {
+	return withBuild("web", "", web) + withBuild("worker", "", worker)
+}
 
 func TestAnUndoTearsNoLaterDeploy(t *testing.T) {
 	f := withTrials(t, webAndWorker(0, 0))
@@ -75,6 +78,49 @@ func TestADeployThatChangesNothingLearnsOfTheUndoOfItsFiles(t *testing.T) {
 	f.runRounds(5)
 	f.wantDeployed(webAndWorker(0, 0), "")
 	f.wantVerdict(again, verdict.Replaced, "deployment/web")
+}
+
+func TestADeployThatChangesNothingLearnsOfOtherFilesAndFurtherValues(t *testing.T) {
+	const file = "{kind: Config, name: nginx, spec: {values: {conf: new}}}\n---\n"
+	for key, path := range map[api.Key]string{
+		{Kind: "Config", Namespace: api.DefaultNamespace, Name: "nginx"}: "spec.values.conf",
+		followerKey: "spec.containers.app.env.REMOVED",
+	} {
+		f := withTrials(t, file+webAndWorker(0, 0))
+		again := f.begin(f.leader(), file+webAndWorker(0, 0))
+		f.wantVerdict(again, verdict.Worked, "")
+
+		f.write(f.leader(), patchOf(key, path, api.Str("old")))
+		f.wantVerdict(again, verdict.Replaced, key.String())
+	}
+}
+
+func TestADeployThatWasUndoneHoldsNoEarlierOneInPlace(t *testing.T) {
+	f := withTrials(t, webAndWorker(0, 0))
+	f.begin(f.leader(), webAndWorker(1, 0))
+	first := f.newest()
+	f.begin(f.leader(), webAndWorker(1, 2))
+	undo, _ := f.newest().Fail(f.leader().core, "it fails", true)
+	f.leader().post(peer.Write{Author: api.ProgramAuthor + "trial", Edits: undo.Edits, Whole: undo.Whole})
+	f.runFor(time.Second)
+
+	if obstacle := first.Obstacle(f.leader().core); obstacle != "" {
+		t.Errorf("the first deploy can't go back, since %s", obstacle)
+	}
+}
+
+func TestAServerThatEndsIsNoMigration(t *testing.T) {
+	files := func(build int) string {
+		return strings.Replace(withBuild("web", "restart: on-failure,", build), "app: {", "app: {ports: {http: 80}, ", 1)
+	}
+	f := withTrials(t, files(0))
+	f.oneShot = "web"
+	f.begin(f.leader(), files(1))
+	f.runUnjudged(30)
+
+	if obstacle := f.newest().Obstacle(f.leader().core); obstacle != "" {
+		t.Errorf("the deploy can't go back, since %s", obstacle)
+	}
 }
 
 func TestDeploysOfDifferentAppsBothSucceed(t *testing.T) {

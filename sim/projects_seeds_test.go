@@ -20,6 +20,7 @@ type deployers struct {
 	followers []*project.Follower // one for each machine
 	versions  []version
 	waiting   []deployCommand
+	breaches  []string
 }
 
 // deployCommand is a deploy that waits for its verdict.
@@ -94,11 +95,45 @@ func (d *deployers) run(length time.Duration) {
 			rollout.Workloads = slices.SortedFunc(maps.Keys(c.files), api.Key.Compare)
 			state := project.Standing(c.at.core, rollout, project.Patience{IsAttended: true}).State
 			if got := deployed(c.at); state.Runs() && !got.equals(c.files) {
-				d.t.Errorf("a deploy of %v succeeds while %s has %v", c.files, c.at.name, got)
+				d.breaches = append(d.breaches, fmt.Sprintf("a deploy of %v succeeds while %s has %v", c.files, c.at.name, got))
 			}
 			return state.Runs() || state.IsNotInForce()
 		})
 	}
+}
+
+// storm deploys six times, through one or two machines each, and returns the breaches of invariant 21.
+func (d *deployers) storm() []string {
+	r, mend := d.random.chaos, func() {}
+	for range 6 {
+		if r.Chance(0.5) {
+			mend()
+			mend = d.net.block(map[int]bool{r.IntN(3): true, r.IntN(3): r.Chance(0.5)}, false)
+		}
+		if r.Chance(0.2) {
+			random.Pick(r, d.machines).post(peer.Resign{Lasts: 3 * time.Second})
+		}
+
+		var writers []*machine
+		for _, i := range r.Perm(len(d.machines))[:1+r.IntN(2)] {
+			writers = append(writers, d.machines[i])
+			d.deploy(d.machines[i])
+		}
+		d.runFor(100 * time.Millisecond)
+		for i, at := range writers {
+			d.findCommands(at, d.versions[len(d.versions)-len(writers)+i])
+		}
+		d.run(r.About(3 * time.Second))
+	}
+	mend()
+	d.run(40 * time.Second)
+
+	for _, m := range d.machines {
+		if got := deployed(m); !slices.ContainsFunc(d.versions, got.equals) {
+			d.breaches = append(d.breaches, fmt.Sprintf("%s has %v, want the files of one deploy", m.name, got))
+		}
+	}
+	return d.breaches
 }
 
 func TestAProjectEndsWithTheFilesOfOneDeploy(t *testing.T) {
@@ -106,36 +141,21 @@ func TestAProjectEndsWithTheFilesOfOneDeploy(t *testing.T) {
 	for n := range number(t, "SEEDS", manySeeds(5000)) {
 		t.Run(fmt.Sprint(first+n), func(t *testing.T) {
 			t.Parallel()
-			d := newDeployers(t, first+n)
-			r, mend := d.random.chaos, func() {}
-			for range 6 {
-				if r.Chance(0.5) {
-					mend()
-					mend = d.net.block(map[int]bool{r.IntN(3): true, r.IntN(3): r.Chance(0.5)}, false)
-				}
-				if r.Chance(0.2) {
-					random.Pick(r, d.machines).post(peer.Resign{Lasts: 3 * time.Second})
-				}
-
-				var writers []*machine
-				for _, i := range r.Perm(len(d.machines))[:1+r.IntN(2)] {
-					writers = append(writers, d.machines[i])
-					d.deploy(d.machines[i])
-				}
-				d.runFor(100 * time.Millisecond)
-				for i, at := range writers {
-					d.findCommands(at, d.versions[len(d.versions)-len(writers)+i])
-				}
-				d.run(r.About(3 * time.Second))
-			}
-			mend()
-			d.run(40 * time.Second)
-
-			for _, m := range d.machines {
-				if got := deployed(m); !slices.ContainsFunc(d.versions, got.equals) {
-					t.Errorf("%s has %v, want the files of one deploy", m.name, got)
-				}
+			for _, breach := range newDeployers(t, first+n).storm() {
+				t.Error(breach)
 			}
 		})
 	}
+}
+
+func TestDeploysWithoutAnOrderAreCaughtTearingAProject(t *testing.T) {
+	const seeds = 20
+	for seed := range uint64(seeds) {
+		d := newDeployers(t, seed+1)
+		d.isUnordered = true
+		if len(d.storm()) > 0 {
+			return
+		}
+	}
+	t.Errorf("none of %d seeds breaks invariant 21", seeds)
 }

@@ -133,7 +133,7 @@ func TestADeployGoesBackAfterALongRollbackTime(t *testing.T) {
 	f.ship(f.leader(), strings.Replace(specs("localhost/missing:1"), "localhost/missing:1", built(0), 1))
 	own := f.newest()
 	f.runRounds(23)
-	if end := own.End(f.leader().core); verdict.State(end.Outcome) != verdict.Undone {
+	if end := own.End(f.leader().core); end.Outcome != verdict.Undone {
 		t.Errorf("the recorded outcome is %+v, want that it is undone", end)
 	}
 }

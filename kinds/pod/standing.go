@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/spec/grace"
+	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
@@ -112,6 +113,11 @@ func Finished(o *lifecycle.Object, v lifecycle.Cluster) bool {
 func HasCompleted(o *lifecycle.Object, v lifecycle.Cluster) bool {
 	_, code := FailedExit(o.Results["container"].Outputs)
 	return code == 0 && !o.Deleted && Finished(o, v) && len(Ports(o.Fields)) == 0
+}
+
+// HasCompletedBefore reports whether a pod with restart: on-interruption has ever run to its end with success.
+func HasCompletedBefore(o *lifecycle.Object) bool {
+	return codec.Decode[containerOutputs](o.Results["container"].Outputs).Completed != ""
 }
 
 // WaitsForMachine reports whether a pod stays on its machine however long that is silent. A pod with volumes

@@ -14,6 +14,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/verdict"
 )
 
 // Kind is the kind of the objects that hold the trail. A custom kind can't have this name, since it begins in lower case.
@@ -69,8 +70,8 @@ type Note struct {
 	Undoes   string `json:"undoes,omitempty"`
 
 	// Ends names an earlier change set, whose rollout has had the Outcome. [Record.Detail] is the reason for a failure.
-	Ends    string `json:"ends,omitempty"`
-	Outcome string `json:"outcome,omitempty"`
+	Ends    string        `json:"ends,omitempty"`
+	Outcome verdict.State `json:"outcome,omitempty"`
 	// HasRun means that a new program of that change set may have run.
 	HasRun bool `json:"hasRun,omitempty"`
 }
@@ -89,7 +90,7 @@ func (r Record) Key() api.Key { return api.Key{Kind: r.Kind, Namespace: r.Namesp
 // Encode returns the record as the message of a change. It shortens long texts, and replaces unprintable characters.
 func (r Record) Encode() string {
 	clean(maxText, &r.Action, &r.Kind, &r.Namespace, &r.Name, &r.Detail, &r.From, &r.Via)
-	clean(MaxNote, &r.Commit, &r.Restores, &r.Undoes, &r.Ends, &r.Outcome)
+	clean(MaxNote, &r.Commit, &r.Restores, &r.Undoes, &r.Ends) // only the peer writes an outcome
 
 	var message strings.Builder
 	encoder := json.NewEncoder(&message)

@@ -29,7 +29,7 @@ var (
 	// flag matches an option in the middle of a command. Its value is more than a word, which might be prose.
 	flag = lazy.Regexp(`(?:^|\s)--([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|(\w[^\s;"']*[\d~_][^\s;"']*))`)
 	// shortFlag matches the password that a common client takes after one letter.
-	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("'/]\s*|[^u\s]\s+)` + // after -u or gosu, the name is a user's
+	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("'/]\s*|-\w*c\s+|(?:^|\s)(?:[^\s-]\S*)?[^u\s-]\s+)` + // not after an option or gosu
 		`(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
 		`(?:mongo(?:sh|dump|restore)?\s(?:[^\n;|&]*?\s)?|sshpass\s+)-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
 		`curl\b[^\n;|&]*?\s(?:-u|--user)\s+["']?[^\s:]*:)["']?([^\s"'$;-][^\s"';]*)`)

@@ -26,8 +26,9 @@ var (
 	// variant matches a suffix that says which of several values this is, or how it is stored.
 	variant = lazy.Regexp(`(_?\d+|_(txt|b64|base64|hex|old|new|value))+$`)
 
-	certainName = lazy.Regexp(`(pass(word|wd|phrase)?|.pwd?|secret|token|masterauth|(api|secret|private|access|master|encryption)_?key|key_base)$`)
-	likelyName  = lazy.Regexp(`(^|_)(keys?|privkey|auth|authorization|credentials?|creds|secrets|passwords|salt|pepper|cookie|pin|pw|` +
+	certainName = lazy.Regexp(`(pass(word|wd|phrase)?|.pwd?|secret|token|masterauth|` +
+		`(api|secret|private|access|master|encryption)_?key|key_base)$`)
+	likelyName = lazy.Regexp(`(^|_)(keys?|privkey|auth|authorization|credentials?|creds|secrets|passwords|salt|pepper|cookie|pin|pw|` +
 		`psk|sk|pat|access_key_id|htpasswd|id_(rsa|ecdsa|ed))$`)
 	possibleName = lazy.Regexp(`(^|_)(pass|secret|token|api_?key)_|passw(or)?d|passphrase`)
 	webhookName  = lazy.Regexp(`hooks?(_|$)`)

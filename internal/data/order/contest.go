@@ -55,12 +55,16 @@ func (g graph) lastChoice(tip crdt.ID) uint64 {
 			return e.stamp
 		}
 
-		withdrawn[e.fields.String(fieldUndoes)] = true
-		for _, set := range e.fields.Strings(fieldSupersedes) {
+		for _, set := range e.withdraws() {
 			withdrawn[set] = true
 		}
 	}
 	return 0
+}
+
+// withdraws returns the change sets that an entry undoes or supersedes.
+func (e entry) withdraws() []string {
+	return append(e.fields.Strings(fieldSupersedes), e.fields.String(fieldUndoes))
 }
 
 // Contest returns the contest of a log that is not settled. shareChange reports whether two change sets have changed one object.
@@ -124,7 +128,8 @@ func (l Log) WonBy(winner string) (sets []string) {
 	return sets
 }
 
-// Successor returns the first change set that a person has written on top of another, for some of the same objects, or "".
+// Successor returns the first change set that a person has written on top of another, for some of the same objects, or "". One that has
+// been undone or superseded does not count.
 func (l Log) Successor(set string) string {
 	g := l.graph()
 	i := slices.IndexFunc(g.entries, func(e entry) bool { return e.set == set })
@@ -132,8 +137,12 @@ func (l Log) Successor(set string) string {
 		return ""
 	}
 
-	for _, e := range g.entries[i+1:] {
-		if e.isChoice && e.sharesName(g.entries[i]) && g.past(e.id)[g.entries[i].id] {
+	later, withdrawn := g.entries[i+1:], []string{}
+	for _, e := range later {
+		withdrawn = append(withdrawn, e.withdraws()...)
+	}
+	for _, e := range later {
+		if e.isChoice && !slices.Contains(withdrawn, e.set) && e.sharesName(g.entries[i]) && g.past(e.id)[g.entries[i].id] {
 			return e.set
 		}
 	}

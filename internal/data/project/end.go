@@ -28,7 +28,7 @@ type Change struct {
 }
 
 func (r Revision) ending(outcome verdict.State, reason string) audit.Record {
-	return audit.Record{Namespace: r.namespace(), Detail: reason, Note: audit.Note{Ends: r.Set, Outcome: string(outcome)}}
+	return audit.Record{Namespace: r.namespace(), Detail: reason, Note: audit.Note{Ends: r.Set, Outcome: outcome}}
 }
 
 // pass returns the change that ends the trial of a revision that works.
@@ -50,7 +50,7 @@ func (r Revision) Fail(c *peer.Core, reason string, goBack bool) (Change, *api.E
 	change.Record.HasRun = slices.ContainsFunc(r.workloads(c), workload.mayHaveRun)
 
 	if goBack && r.Obstacle(c) == "" {
-		change.Message, change.Record.Outcome = "undo the failed change set "+r.Set, string(verdict.Undone)
+		change.Message, change.Record.Outcome = "undo the failed change set "+r.Set, verdict.Undone
 		for _, p := range r.undoable() {
 			edit, fault := p.undo()
 			if fault != nil {

@@ -89,7 +89,7 @@ func (f *Follower) Round(ctx context.Context) (busy bool) {
 		var due bool
 		err := f.Query(ctx, func(c *peer.Core) { change, due = t.step(c, set) })
 		if err == nil && due && f.Commit(ctx, change, t.keys) == nil {
-			t.recorded = verdict.State(change.Record.Outcome)
+			t.recorded = change.Record.Outcome
 		}
 		busy = true
 	}
@@ -132,7 +132,7 @@ func (f *Follower) discover(c *peer.Core) {
 	notes := notesSince(c, from)
 	for _, e := range slices.Concat(slices.Collect(maps.Values(notes.begun)), slices.Collect(maps.Values(notes.ended))) {
 		// A revision that was left in place after a failure may yet work, even if it was never on trial.
-		if set := cmp.Or(e.Ends, setOf(e)); (e.TrialMs > 0 || verdict.State(e.Outcome) == verdict.Failed) && f.trials[set] == nil {
+		if set := cmp.Or(e.Ends, setOf(e)); (e.TrialMs > 0 || e.Outcome == verdict.Failed) && f.trials[set] == nil {
 			f.trials[set] = &trial{
 				namespace: e.Namespace, seen: now, progress: now,
 				expires: timeOf(e).Add(longestTrial), stall: time.Duration(e.TrialMs) * time.Millisecond,
@@ -145,7 +145,7 @@ func (f *Follower) discover(c *peer.Core) {
 		if !updates[set] && now.After(t.expires) {
 			delete(f.trials, set)
 		} else if end := notes.End(set); end.Ends != "" && !updates[set] && t.recorded != verdict.Replaced {
-			t.recorded = verdict.State(end.Outcome)
+			t.recorded = end.Outcome
 		}
 	}
 }

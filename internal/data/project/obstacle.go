@@ -7,8 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/deployment"
-	"starling.dev/starling/kinds/job"
-	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
 
@@ -21,7 +19,7 @@ func (r Revision) Obstacle(c *peer.Core) string {
 		return "there is no earlier version to go back to"
 	case later.Key != api.Key{}:
 		return fmt.Sprintf("someone has changed %s since", later.Key)
-	case successor != "" && len(r.updatesOnTrial()) == 0: // an update takes back only images, which no files name
+	case successor != "" && len(r.updatesOnTrial()) == 0: // undoing an update changes only images, which no files name
 		return fmt.Sprintf("change set %s builds on it", successor)
 	case r.isMixed(log):
 		return "the project is mixed"
@@ -55,11 +53,11 @@ func (r Revision) laterChange(c *peer.Core) (last Part) {
 // programs that wait for it still run, and can't restart until it is back.
 func (w workload) dataAtRisk(c *peer.Core) string {
 	switch {
-	case w.isRunningJob():
+	case w.isRunningJob(), w.runsAgain():
 		return fmt.Sprintf("%s still runs, and may be changing data", w.Object.Key)
-	case w.isJob() && w.Eval.Verdict == lifecycle.Converged && job.Completed(w.Object), !w.isJob() && w.hasFinished():
+	case w.hasSucceeded(c):
 		return fmt.Sprintf("%s has succeeded, and may have changed data", w.Object.Key)
-	case w.isJob() && w.finalFailure() == "" && deployment.Isolated(c.Cluster(nil)):
+	case w.mayRunToItsEnd() && w.finalFailure() == "" && deployment.Isolated(c.Cluster(nil)):
 		return fmt.Sprintf("%s may have run on the machines that this one can't reach", w.Object.Key)
 	case !w.isJob() && w.neverGoesBack() && w.hasNewImage() && w.mayHaveRun():
 		return fmt.Sprintf("the new image of %s may have run, and changed data", w.Object.Key)

@@ -52,7 +52,7 @@ func ReadNotes(trail []audit.Entry) Notes {
 	n := Notes{begun: map[string]audit.Entry{}, ended: map[string]audit.Entry{}, undoes: map[string]string{}}
 	slices.SortFunc(trail, func(a, b audit.Entry) int { return cmp.Compare(a.Rev.Stamp, b.Rev.Stamp) })
 	for _, e := range trail {
-		if verdict.State(e.Outcome) == verdict.Undone {
+		if e.Outcome == verdict.Undone {
 			n.undoes[setOf(e)] = e.Ends
 		}
 
@@ -60,7 +60,7 @@ func ReadNotes(trail []audit.Entry) Notes {
 		case e.Note == audit.Note{}:
 		case e.Ends == "":
 			n.begun[setOf(e)] = e
-		case verdict.State(n.ended[e.Ends].Outcome) != verdict.Undone:
+		case n.ended[e.Ends].Outcome != verdict.Undone:
 			n.ended[e.Ends] = e
 		}
 	}
@@ -91,7 +91,7 @@ func Outcomes(c *peer.Core, revisions []Revision) []Outcome {
 	list, objects := make([]Outcome, len(revisions)), liveObjects{}
 	for i, r := range revisions {
 		end := notes.End(r.Set)
-		o := Outcome{State: verdict.State(end.Outcome), Commit: notes.begun[r.Set].Commit, Failure: end.Detail, Namespace: end.Namespace}
+		o := Outcome{State: end.Outcome, Commit: notes.begun[r.Set].Commit, Failure: end.Detail, Namespace: end.Namespace}
 
 		objects.apply(r)
 		o.isEmpty, o.origin = len(objects) == 0, i

@@ -17,7 +17,7 @@ import (
 // Report returns the lines that tell a person the state of a revision after its failure, and the way back. end is its outcome.
 func (r Revision) Report(c *peer.Core, end audit.Record) (lines []string) {
 	command, withData := r.wayBack(c, end.HasRun)
-	isUndone := verdict.State(end.Outcome) == verdict.Undone
+	isUndone := end.Outcome == verdict.Undone
 	switch {
 	case isUndone && withData:
 		return []string{fmt.Sprintf("The data was not rolled back. If the new program has changed it, `%s` restores it.", command)}

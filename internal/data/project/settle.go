@@ -134,9 +134,8 @@ func (s *settlement) findTouchedData(r Revision) {
 		}
 
 		w := workload{Seen: seen, part: p}
-		w.pods, _ = podsOf(s.core, seen)
 		switch {
-		case w.isJob() && !job.RunsLater(seen.Object.Fields), !w.isJob() && w.changesPods(p) && w.hasFinished():
+		case w.isJob() && !job.RunsLater(seen.Object.Fields), !w.isJob() && w.mayRunToItsEnd() && w.changesPods(p):
 			s.mix("%s of change set %s may have changed data", p.Key, r.Set)
 		case !w.isJob() && w.neverGoesBack() && w.hasNewImage():
 			s.mix("the image that change set %s gave %s may have changed data", r.Set, p.Key)

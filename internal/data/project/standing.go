@@ -11,6 +11,8 @@ import (
 	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )
 
@@ -32,8 +34,8 @@ func Standing(c *peer.Core, of Rollout, p Patience) Verdict {
 		if v, isContested := r.contested(c, p); isContested {
 			return v
 		}
-		if end := r.End(c); verdict.State(end.Outcome).HasFailed() {
-			return Verdict{State: verdict.State(end.Outcome), Reason: end.Detail}
+		if end := r.End(c); end.Outcome.HasFailed() {
+			return Verdict{State: end.Outcome, Reason: end.Detail}
 		}
 	}
 
@@ -46,36 +48,38 @@ func Standing(c *peer.Core, of Rollout, p Patience) Verdict {
 	return r.Judge(c, p, of.Workloads...)
 }
 
-// replaced returns an object that has lost a value of the rollout. A workload counts even if the change set has found it as wanted.
+// replaced returns an object that has lost a value of the rollout. The specs of pods and their files count even if the change set has
+// found them as wanted.
 func (of Rollout) replaced(c *peer.Core, parts []Part) (api.Key, bool) {
 	for _, p := range parts {
 		if p.isOverwritten(c) {
 			return p.Key, true
 		}
 	}
-	for _, w := range workloadsOf(c, of.Workloads, nil, 0) {
-		if rev := of.Revs[w.Object.Key]; rev != "" && w.hasLostValueOf(rev) {
-			return w.Object.Key, true
+
+	for _, key := range slices.SortedFunc(maps.Keys(of.Revs), api.Key.Compare) {
+		seen, exists := c.See(key)
+		isFile := secret.IsMounted(key) || (key == config.Key(key.Namespace, key.Name) && key.Name != config.Inventory)
+		if !exists || seen.Object.Deleted || !(isFile || slices.Contains(of.Workloads, key)) {
+			continue
+		}
+
+		// Concurrent revisions share a number. Only a change set of its own tells whether the rollout has won.
+		heads, err := seen.Folded.ParseRev(of.Revs[key])
+		if (err != nil && len(parts) == 0) || (err == nil && (workload{Seen: seen}).differsFrom(heads)) {
+			return key, true
 		}
 	}
 	return api.Key{}, false
 }
 
-// hasLostValueOf reports whether the pods' spec lacks a value that it had in a revision. Updates of images don't count.
-func (w workload) hasLostValueOf(rev string) bool {
-	heads, err := w.Folded.ParseRev(rev)
-	if err != nil { // a concurrent revision has got the same number, and contested has judged that
-		return false
-	}
-
-	then, _ := w.Folded.SpecAt(heads...) // they were just found
-	now := w.Folded.Values()
-	for path, value := range then {
-		if now[path] != value && w.reachesPods(path) && !api.Below(path, update.Images) {
-			return true
-		}
-	}
-	return false
+// differsFrom reports whether the pods get anything else than in an earlier revision. Updates of images don't count.
+func (w workload) differsFrom(heads []crdt.ID) bool {
+	then, _ := w.Folded.SpecAt(heads...)           // they were just found
+	now, _ := w.Folded.SpecAt(w.Folded.Heads()...) // likewise
+	return slices.ContainsFunc(api.EditsForApply(then, now), func(d api.FieldDiff) bool {
+		return w.reachesPods(d.Path) && !api.Below(d.Path, update.Images)
+	})
 }
 
 // contested returns the verdict on a revision that has lost against a concurrent one, or that is still merged with one.
@@ -91,7 +95,7 @@ func (r Revision) contested(c *peer.Core, p Patience) (v Verdict, isContested bo
 		const format = "change set %s was written at the same time, and has won; see `peer history project/%s`"
 		return Verdict{State: verdict.Superseded, Reason: fmt.Sprintf(format, winner, namespace)}, true
 	case r.isMixed(log):
-		return Verdict{State: verdict.Mixed, Reason: "a change that was written at the same time has left the project mixed: " + log.Mixed()}, true
+		return Verdict{State: verdict.Mixed, Reason: "a concurrent change has left the project mixed: " + log.Mixed()}, true
 	case log.IsSettled():
 		return v, false
 	case p.Limit > 0 && p.Idle > p.Limit:

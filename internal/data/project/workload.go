@@ -1,11 +1,13 @@
 package project
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/deployment"
@@ -108,10 +110,26 @@ func (w workload) reachesPods(path string) bool {
 	return w.Kind.Rollout == nil || w.Kind.Rollout.Covers(path)
 }
 
-// hasFinished reports whether a pod has run the revision to its end, as a migration does that is no job.
-func (w workload) hasFinished() bool {
+// mayRunToItsEnd reports whether the spec is that of a job, or may be that of a migration that is none.
+func (w workload) mayRunToItsEnd() bool {
+	restart := cmp.Or(w.Object.Fields.String("spec.restart"), host.RestartAlways)
+	return w.isJob() || (restart != host.RestartAlways && len(pod.Ports(w.Object.Fields)) == 0)
+}
+
+// hasSucceeded reports whether it has run the revision to its end.
+func (w workload) hasSucceeded(c *peer.Core) bool {
+	if w.isJob() {
+		return w.Eval.Verdict == lifecycle.Converged && job.Completed(w.Object)
+	}
 	return slices.ContainsFunc(w.pods, func(p podState) bool {
-		return p.isChangedSince(w.since) && p.hasEnded() && p.Eval.Goal == api.TargetReady && p.Eval.Verdict == lifecycle.Converged
+		return p.isChangedSince(w.since) && pod.HasCompleted(p.Object, c.Cluster(nil))
+	})
+}
+
+// runsAgain reports whether a pod runs the revision that has run an earlier one to its end.
+func (w workload) runsAgain() bool {
+	return slices.ContainsFunc(w.pods, func(p podState) bool {
+		return p.isChangedSince(w.since) && p.mayRunItsSpec() && !p.hasEnded() && pod.HasCompletedBefore(p.Object)
 	})
 }
 

@@ -105,7 +105,7 @@ func authRules() []Rule {
 			"api", "api/v1/...", "crdt", "identity", "internal/spec/admit", "internal/spec/wire", "kinds", "kinds/namespace", "kinds/pod",
 			"internal/spec/fork", "internal/spec/lookup", "kinds/service", "kinds/volume", "lifecycle", "peer",
 		}},
-		{Of: "internal/auth/audit", Own: []string{"api", "crdt"}},
+		{Of: "internal/auth/audit", Own: []string{"api", "crdt", "internal/spec/verdict"}},
 		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
 		{Of: "internal/auth/login", Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"}, Own: []string{
 			"api", "crdt", "identity",
@@ -152,13 +152,14 @@ func dataRules() []Rule {
 		{Of: "internal/data/order", Own: []string{"api", "crdt"}},
 		{Of: "internal/data/project", Own: []string{
 			"internal/data/order", "internal/spec/verdict",
-			"api", "crdt", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
+			"api", "crdt", "host", "internal/auth/audit", "internal/data/rollback", "internal/spec/admit", "internal/spec/update", "kinds/...",
 			"lifecycle", "peer", "peer/engine", "peer/replica",
 		}},
 		{Of: "internal/data/exemptions", Own: []string{
 			"api", "internal/data/project", "internal/spec/fork", "kinds/exemption", "kinds/features", "lifecycle", "peer",
 		}},
 		{Of: "internal/data/updater", Own: []string{
+			"internal/spec/verdict",
 			"api", "api/v1", "crdt", "internal/auth/access", "internal/data/project", "internal/data/rollback", "internal/diagnose/finding",
 			"internal/machine/sources", "internal/spec/admit", "internal/spec/fork", "internal/spec/update", "internal/spec/wire",
 			"kinds/deployment", "kinds/job", "kinds/pod", "kinds/schedule", "kinds/selector", "lifecycle", "peer", "volumes/record",

@@ -26,7 +26,7 @@ type Set struct {
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.
 	Record audit.Record
 
-	// Whole is set for a settlement. The entry of another whole change set follows from its edits.
+	// Whole is set for a settlement and for a way back. The entry of another whole change set follows from its edits.
 	Whole *order.Draft
 
 	// Consent, Implied and Sources are those of [destruction.Request].

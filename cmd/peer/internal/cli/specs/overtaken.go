@@ -12,7 +12,8 @@ import (
 // mostReadings is how often a command reads its files while other changes of the project come first.
 const mostReadings = 5
 
-// retryIfOvertaken calls write, which reads files and applies them, again if another change has come between. isWritten means that it has not.
+// retryIfOvertaken calls write, which reads files and applies them, again if another change has come between.
+// isWritten means that none has.
 func (s sources) retryIfOvertaken(c *command.Parts, write func() (isWritten bool, err error)) error {
 	for reading := 1; ; reading++ {
 		isWritten, err := write()
