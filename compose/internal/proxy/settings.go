@@ -89,7 +89,7 @@ func parseFlags(words []string) Settings {
 		}
 
 		name = strings.ToLower(name)
-		if flags[name] != "" && strings.HasSuffix(name, ".middlewares") { // a repeated flag adds to a list
+		if flags[name] != "" && strings.HasSuffix(name, ".middlewares") { // as some releases of Traefik do, so that no guard is lost
 			value = flags[name] + "," + value
 		}
 		flags[name] = value

@@ -1,4 +1,4 @@
-# An entry point asks for a password. A repeated flag adds to its list.
+# An entry point asks for a password.
 services:
   proxy:
     image: localhost/traefik:1
@@ -11,8 +11,7 @@ services:
       - --entrypoints.web.address=:80
       - --entrypoints.websecure.address=:443
       - --entrypoints.websecure.http.tls
-      - --entryPoints.websecure.http.middlewares=staff@docker
-      - --entryPoints.websecure.http.middlewares=zip@docker
+      - --entryPoints.websecure.http.middlewares=staff@docker,zip@docker
   open:
     image: localhost/named:1
     hostname: open
