@@ -173,10 +173,17 @@ func (c *cluster) useUpTheLog(t *testing.T, n int) {
 	refuses(t, c.writeUntilRefused(t, c.lab.Socket(n)), "MiB free")
 
 	count := 0
+	var last answer
+	defer func() {
+		if t.Failed() {
+			t.Logf("the last write: %v\nthe doctor: %v", last, c.ask(t, n, "", "doctor"))
+		}
+	}()
 	write := func(size int) bool {
 		const spec = "{kind: Config, name: pad, spec: {values: {pad: '%d%s'}}}"
 		count++
-		return c.ask(t, n, fmt.Sprintf(spec, count, strings.Repeat("x", size)), "apply", "-f", "-").code == 0
+		last = c.ask(t, n, fmt.Sprintf(spec, count, strings.Repeat("x", size)), "apply", "-f", "-")
+		return last.code == 0
 	}
 	for _, size := range []int{30_000, 2_000, 0} {
 		until(t, "the peer writes again or has given up", func() bool {
