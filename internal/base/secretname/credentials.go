@@ -53,6 +53,21 @@ var (
 	token    = lazy.Regexp(`^[\w+/=.~-]{20,}$`)
 )
 
+// forms has the patterns whose first group is a credential. Each match contains one of the pattern's cues, which are found
+// a hundred times faster.
+var forms = []struct {
+	pattern func() *regexp.Regexp
+	cues    []string
+}{
+	{privateKey, []string{"PRIVATE KEY"}},
+	{knownToken, strings.Fields("eyJ gho_ ghp_ ghs_ ghu_ ghr_ github_pat_ glpat- xox k_live_ k_test_ whsec_ sk-")},
+	{botToken, []string{":AA"}},
+	{goPassword, []string{"@tcp(", "@unix("}},
+	{netrcPassword, []string{"password"}},
+	{bracedPassword, []string{"={"}},
+	{shortFlag, []string{"-cli", "mysql", "mariadb", "mongo", "sshpass", "mosquitto_", "curl"}},
+}
+
 // IsCredential reports whether a named value is a credential, or contains one.
 func IsCredential(name, value string) bool { return len(Credentials(name, value)) > 0 }
 
@@ -68,8 +83,10 @@ func Credentials(name, value string) []string {
 
 	says := hintOf(name)
 	found := slices.Concat(inAddresses(value, says == webhook), inSettings(value), inElements(value))
-	for _, form := range []*regexp.Regexp{privateKey(), knownToken(), botToken(), netrcPassword(), bracedPassword(), shortFlag()} {
-		found = append(found, groups(form, value)...)
+	for _, f := range forms {
+		if containsAny(value, f.cues) {
+			found = append(found, groups(f.pattern(), value)...)
+		}
 	}
 	if isWhole(says, value) {
 		found = append(found, value)
@@ -135,7 +152,6 @@ func looksRandom(text string) bool {
 
 // inAddresses returns the credentials of the URLs in a text. isHook says that they are webhooks.
 func inAddresses(text string, isHook bool) (found []string) {
-	found = groups(goPassword(), text)
 	for rest := text; strings.Contains(rest, "://"); {
 		at := strings.Index(rest, "://")
 		scheme := rest[strings.LastIndexFunc(rest[:at], func(r rune) bool { return !unicode.IsLetter(r) })+1 : at]
@@ -188,6 +204,16 @@ func inPath(address string, isHook bool) (found []string) {
 
 // inSettings returns the values of those settings in a text that are named like a credential.
 func inSettings(text string) (found []string) {
+	for line := range strings.Lines(text) {
+		if hasStem(line) {
+			found = append(found, inLine(line)...)
+		}
+	}
+	return found
+}
+
+// inLine is like [inSettings], for one line.
+func inLine(text string) (found []string) {
 	oneOptionALine := strings.ReplaceAll(text, " --", "\n--") // a match ends with the next dash
 	for _, m := range slices.Concat(directive().FindAllStringSubmatch(oneOptionALine, -1), flag().FindAllStringSubmatch(text, -1)) {
 		value, isSwitch := m[2]+m[3]+m[4], strings.HasPrefix(m[1], "no-")
@@ -225,6 +251,10 @@ func inElements(text string) (found []string) {
 
 // isCredentialSetting reports whether a setting inside a text is a credential. There, Pwd is a password unless it is a directory.
 func isCredentialSetting(name, value string) bool {
+	if !hasStem(name) {
+		return false
+	}
+
 	says := hintOf(name)
 	if strings.EqualFold(name, "pwd") && !strings.HasPrefix(value, "/") {
 		says = certain
@@ -244,4 +274,8 @@ func groups(pattern *regexp.Regexp, text string) (list []string) {
 		}
 	}
 	return list
+}
+
+func containsAny(text string, parts []string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }

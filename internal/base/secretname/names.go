@@ -41,6 +41,12 @@ var (
 		`env|environment|level|version|release|revision|rev|ref|commit|sha|digest|checksum|fingerprint|tag|image|build|uuid|crt|cert|ca|pub)$`)
 )
 
+// stems has a part of each name that certainName or likelyName matches.
+var stems = strings.Fields("pass pw secret token auth key cred salt pepper cookie pin sk pat id")
+
+// hasStem reports whether a text may contain the name of a certain or likely credential. It is far quicker than [hintOf].
+func hasStem(text string) bool { return containsAny(strings.ToLower(text), stems) }
+
 // words returns a name in lower case, with an underscore between its words: db_password for dbPassword or DB.PASSWORD.
 func words(name string) string {
 	lower := strings.ToLower(wordStart().ReplaceAllString(name, "${1}_$2"))

@@ -19,11 +19,13 @@ type text struct {
 	object      api.Key
 	name, value string
 	isVariable  bool
+	credentials []string
 }
 
-// credentials returns those of a text. A reference to a secret or a config is none.
-func (t text) credentials() []string {
-	return slices.DeleteFunc(secretname.Credentials(t.name, t.value), func(found string) bool { return strings.Contains(found, "${") })
+// newText searches a text for its credentials. A reference to a secret or a config is none.
+func newText(object api.Key, name, value string, isVariable bool) text {
+	found := slices.DeleteFunc(secretname.Credentials(name, value), func(c string) bool { return strings.Contains(c, "${") })
+	return text{object, name, value, isVariable, found}
 }
 
 // contains reports whether a text has a credential that is so distinct that this is no coincidence.
@@ -54,7 +56,7 @@ func (n namespace) nameOf(t text) string {
 	var names []string
 	for _, v := range slices.Concat(n.current, n.history) {
 		value := strings.TrimSpace(v.value)
-		if v.isVariable && slices.Contains(v.credentials(), value) && (t.contains(value) || slices.Contains(t.credentials(), value)) {
+		if v.isVariable && slices.Contains(v.credentials, value) && (t.contains(value) || slices.Contains(t.credentials, value)) {
 			names = append(names, v.name)
 		}
 	}
@@ -69,7 +71,7 @@ func (n namespace) findings() (list []finding.Finding) {
 	n.current = slices.DeleteFunc(slices.Clone(n.current), n.isOrphan)
 	inUse := map[string]bool{}
 	for _, t := range n.current {
-		for _, credential := range t.credentials() {
+		for _, credential := range t.credentials {
 			inUse[credential] = true
 		}
 	}
@@ -80,7 +82,7 @@ func (n namespace) findings() (list []finding.Finding) {
 
 	names, used := map[api.Key][]string{}, slices.Collect(maps.Keys(inUse))
 	for _, t := range n.history {
-		if slices.ContainsFunc(t.credentials(), isUsed) || slices.ContainsFunc(used, t.contains) {
+		if slices.ContainsFunc(t.credentials, isUsed) || slices.ContainsFunc(used, t.contains) {
 			names[t.object] = append(names[t.object], n.nameOf(t))
 		}
 	}

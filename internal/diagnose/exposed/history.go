@@ -44,6 +44,10 @@ func (f Finder) Findings(ctx context.Context) (list []finding.Finding, err error
 
 	all := map[string]namespace{}
 	for i, key := range keys {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+
 		n := all[key.Namespace]
 		for _, o := range incarnations[i] {
 			f.add(&n, key, o)
@@ -70,7 +74,7 @@ func (f Finder) add(n *namespace, key api.Key, o *crdt.Object) {
 	if secret.Is(key) {
 		for name, ref := range now.Map(secret.Values) {
 			value, _ := f.Value(key, ref)
-			n.current = append(n.current, filesIn(text{key, name, value, secret.IsVariables(key)})...)
+			n.current = append(n.current, filesIn(key, name, value, secret.IsVariables(key))...)
 		}
 		return
 	}
@@ -104,46 +108,46 @@ func textsOf(key api.Key, f api.Fields) (list []text) {
 		var variables map[string]string
 		_ = json.Unmarshal([]byte(f.String(config.InventoryVariables)), &variables) // a change may leave them as they are
 		for name, value := range variables {
-			list = append(list, text{key, name, value, true})
+			list = append(list, newText(key, name, value, true))
 		}
 		return list
 	}
 
 	for name, value := range config.Entries(f) {
-		list = append(list, filesIn(text{key, name, value, false})...)
+		list = append(list, filesIn(key, name, value, false)...)
 	}
 
 	for _, container := range f.Keys("spec.containers") {
 		at := api.Child("spec.containers", container)
 		for name, value := range f.Map(at + ".env") {
-			list = append(list, text{key, name, value, true})
+			list = append(list, newText(key, name, value, true))
 		}
 		for path, raw := range f {
 			if api.Below(path, at) && strings.HasPrefix(raw, `["`) { // commands, also those of probes and hooks
-				list = append(list, text{key, path, strings.Join(f.Strings(path), " "), false})
+				list = append(list, newText(key, path, strings.Join(f.Strings(path), " "), false))
 			}
 		}
 	}
 
 	for path := range f {
 		if _, name, isHeader := strings.Cut(path, ".headers.request."); isHeader {
-			list = append(list, text{key, name, f.String(path), false})
+			list = append(list, newText(key, name, f.String(path), false))
 		}
 	}
 	return list
 }
 
-// filesIn returns the files of a text that is an archive, or else the text. It leaves out large ones.
-func filesIn(t text) (list []text) {
-	files, _, err := config.Unpack(map[string]string{t.name: t.value})
+// filesIn returns the files of a value that is an archive, or else the value. It leaves out large ones.
+func filesIn(key api.Key, name, value string, isVariable bool) (list []text) {
+	files, _, err := config.Unpack(map[string]string{name: value})
 	isArchive := err == nil
 	if !isArchive {
-		files = map[string]string{t.name: t.value}
+		files = map[string]string{name: value}
 	}
 
 	for name, content := range files {
 		if len(content) <= maxSearched {
-			list = append(list, text{t.object, name, content, t.isVariable && !isArchive})
+			list = append(list, newText(key, name, content, isVariable && !isArchive))
 		}
 	}
 	return list
