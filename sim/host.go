@@ -205,6 +205,8 @@ func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec
 	switch {
 	case same && !old.status.Exited:
 		return old.status
+	case same && s.Restart == host.RestartOnInterruption: // a machine that goes down forgets its containers
+		return old.status
 	case same && (s.Restart == host.RestartNever || s.Restart == host.RestartOnFailure && old.status.ExitCode == 0):
 		return old.status
 	case same:

@@ -34,7 +34,7 @@ func (f *following) begin(at *machine, text string) project.Rollout {
 	f.runFor(time.Second)
 
 	of := project.Rollout{Revs: map[api.Key]string{}, Workloads: slices.SortedFunc(maps.Keys(files), api.Key.Compare)}
-	of.Workloads = slices.DeleteFunc(of.Workloads, func(key api.Key) bool { return key.Kind == "Config" })
+	of.Workloads = slices.DeleteFunc(of.Workloads, func(key api.Key) bool { return key.Kind == "Config" || key.Kind == "Secret" })
 	if all := project.Revisions(at.core, api.DefaultNamespace); len(all) > before {
 		of.Set = all[len(all)-1].Set
 	}
@@ -93,6 +93,19 @@ func TestADeployThatChangesNothingLearnsOfOtherFilesAndFurtherValues(t *testing.
 		f.write(f.leader(), patchOf(key, path, api.Str("old")))
 		f.wantVerdict(again, verdict.Replaced, key.String())
 	}
+}
+
+func TestADeployThatChangesNothingLearnsOfAnotherCredential(t *testing.T) {
+	key := api.Key{Kind: "Secret", Namespace: api.DefaultNamespace, Name: "variables"}
+	files := "{kind: Secret, name: variables, spec: {values: {PASSWORD: new}}}\n---\n" + webAndWorker(0, 0)
+	f := withTrials(t, files)
+	again := f.begin(f.leader(), files)
+
+	f.write(f.leader(), patchOf(key, "spec.values.FURTHER", api.Str("any")))
+	f.wantVerdict(again, verdict.Worked, "")
+
+	f.write(f.leader(), patchOf(key, "spec.values.PASSWORD", api.Str("old")))
+	f.wantVerdict(again, verdict.Replaced, key.String())
 }
 
 func TestADeployThatWasUndoneHoldsNoEarlierOneInPlace(t *testing.T) {
@@ -163,6 +176,25 @@ func TestNothingGoesBackAfterAPodHasRunToItsEnd(t *testing.T) {
 	f.runRounds(5)
 	f.wantDeployed(files(1), "")
 	f.wantReport("deployment/migrate has succeeded")
+}
+
+func TestNothingGoesBackWhileAOneShotRuns(t *testing.T) {
+	for _, restart := range []string{"never", "on-interruption"} {
+		files := func(build int) string {
+			return withBuild("migrate", "restart: "+restart+", surge: 0, unavailable: 1,", build) + withBuild("web", "", build)
+		}
+		f := emptyProject(t, 7)
+		f.hasTrials, f.oneShot = true, "migrate"
+		f.begin(f.leader(), files(0))
+		f.runRounds(2)
+
+		f.oneShot = ""
+		f.broken, f.brokenIn = 1, "web"
+		f.begin(f.leader(), files(1))
+		f.runRounds(5)
+		f.wantDeployed(files(1), "")
+		f.wantReport("deployment/migrate still runs")
+	}
 }
 
 func TestACutOffMachineUndoesNoMigration(t *testing.T) {

@@ -2,6 +2,7 @@ package order
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"starling.dev/starling/crdt"
@@ -137,9 +138,9 @@ func (l Log) Successor(set string) string {
 		return ""
 	}
 
-	later, withdrawn := g.entries[i+1:], []string{}
+	later, withdrawn := g.entries[i+1:], slices.Collect(maps.Keys(l.Superseded()))
 	for _, e := range later {
-		withdrawn = append(withdrawn, e.withdraws()...)
+		withdrawn = append(withdrawn, e.fields.String(fieldUndoes))
 	}
 	for _, e := range later {
 		if e.isChoice && !slices.Contains(withdrawn, e.set) && e.sharesName(g.entries[i]) && g.past(e.id)[g.entries[i].id] {

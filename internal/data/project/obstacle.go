@@ -53,7 +53,7 @@ func (r Revision) laterChange(c *peer.Core) (last Part) {
 // programs that wait for it still run, and can't restart until it is back.
 func (w workload) dataAtRisk(c *peer.Core) string {
 	switch {
-	case w.isRunningJob(), w.runsAgain():
+	case w.isRunningJob(), w.isRunningOneShot():
 		return fmt.Sprintf("%s still runs, and may be changing data", w.Object.Key)
 	case w.hasSucceeded(c):
 		return fmt.Sprintf("%s has succeeded, and may have changed data", w.Object.Key)

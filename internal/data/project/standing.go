@@ -48,8 +48,8 @@ func Standing(c *peer.Core, of Rollout, p Patience) Verdict {
 	return r.Judge(c, p, of.Workloads...)
 }
 
-// replaced returns an object that has lost a value of the rollout. The specs of pods and their files count even if the change set has
-// found them as wanted.
+// replaced returns an object that has lost a value of the rollout. The specs of pods, configs and secrets count even if the
+// change set has found them as wanted.
 func (of Rollout) replaced(c *peer.Core, parts []Part) (api.Key, bool) {
 	for _, p := range parts {
 		if p.isOverwritten(c) {
@@ -59,8 +59,8 @@ func (of Rollout) replaced(c *peer.Core, parts []Part) (api.Key, bool) {
 
 	for _, key := range slices.SortedFunc(maps.Keys(of.Revs), api.Key.Compare) {
 		seen, exists := c.See(key)
-		isFile := secret.IsMounted(key) || (key == config.Key(key.Namespace, key.Name) && key.Name != config.Inventory)
-		if !exists || seen.Object.Deleted || !(isFile || slices.Contains(of.Workloads, key)) {
+		isConfig := key == config.Key(key.Namespace, key.Name) && key.Name != config.Inventory
+		if !exists || seen.Object.Deleted || !(isConfig || secret.Is(key) || slices.Contains(of.Workloads, key)) {
 			continue
 		}
 
@@ -74,10 +74,16 @@ func (of Rollout) replaced(c *peer.Core, parts []Part) (api.Key, bool) {
 }
 
 // differsFrom reports whether the pods get anything else than in an earlier revision. Updates of images don't count.
+// Nor do values that a secret has gained or lost, unless they are files: a spec names those that it uses.
 func (w workload) differsFrom(heads []crdt.ID) bool {
 	then, _ := w.Folded.SpecAt(heads...)           // they were just found
 	now, _ := w.Folded.SpecAt(w.Folded.Heads()...) // likewise
+	hasNamedValues := secret.Is(w.Object.Key) && !secret.IsMounted(w.Object.Key)
+
 	return slices.ContainsFunc(api.EditsForApply(then, now), func(d api.FieldDiff) bool {
+		if hasNamedValues {
+			return api.Below(d.Path, secret.Values) && then[d.Path] != "" && now[d.Path] != ""
+		}
 		return w.reachesPods(d.Path) && !api.Below(d.Path, update.Images)
 	})
 }

@@ -126,10 +126,12 @@ func (w workload) hasSucceeded(c *peer.Core) bool {
 	})
 }
 
-// runsAgain reports whether a pod runs the revision that has run an earlier one to its end.
-func (w workload) runsAgain() bool {
+// isRunningOneShot reports whether a pod runs the revision and is expected to end: it is never restarted, or has completed before.
+func (w workload) isRunningOneShot() bool {
+	hasOneRun := !w.isJob() && w.mayRunToItsEnd() && w.Object.Fields.String("spec.restart") == host.RestartNever
 	return slices.ContainsFunc(w.pods, func(p podState) bool {
-		return p.isChangedSince(w.since) && p.mayRunItsSpec() && !p.hasEnded() && pod.HasCompletedBefore(p.Object)
+		isRunning := p.isChangedSince(w.since) && p.mayRunItsSpec() && !p.hasEnded()
+		return isRunning && (hasOneRun || pod.HasCompletedBefore(p.Object))
 	})
 }
 
