@@ -173,7 +173,7 @@ func (v *variables) unmarkWords(service, setting string, words []string) {
 }
 
 // shellVariable matches a variable that the container's shell inserts, which a Compose file writes as $$NAME.
-var shellVariable = lazy.Regexp(`\$(\w+)|\$\{(\w+)\}`)
+var shellVariable = lazy.Regexp(`\$(\w+)|\$\{(\w+)(?::?[-?][^}]*)?\}`)
 
 func (v *variables) unmarkEnvironment(env types.MappingWithEquals) map[string]origin {
 	origins := map[string]origin{}

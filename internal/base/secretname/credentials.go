@@ -29,7 +29,8 @@ var (
 	// flag matches an option in the middle of a command. Its value is more than a word, which might be prose.
 	flag = lazy.Regexp(`(?:^|\s)--([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|(\w[^\s;"']*[\d~_][^\s;"']*))`)
 	// shortFlag matches the password that a common client takes after one letter.
-	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("'/]\s*|-\w*c\s+|(?:^|\s)(?:[^\s-]\S*)?[^u\s-]\s+)` + // not after an option or gosu
+	// After -h, -u or gosu, the client's name is that of a host or a user.
+	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("'/]\s*|(?:^|\s)(?:--?|-[^\shu-]|-[^\s-]\S+|(?:[^\s-]\S*)?[^u\s-])\s+)` +
 		`(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
 		`(?:mongo(?:sh|dump|restore)?\s(?:[^\n;|&]*?\s)?|sshpass\s+)-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
 		`curl\b[^\n;|&]*?\s(?:-u|--user)\s+["']?[^\s:]*:)["']?([^\s"'$;-][^\s"';]*)`)
