@@ -82,7 +82,8 @@ func (w workload) differsFrom(heads []crdt.ID) bool {
 
 	return slices.ContainsFunc(api.EditsForApply(then, now), func(d api.FieldDiff) bool {
 		if hasNamedValues {
-			return api.Below(d.Path, secret.Values) && then[d.Path] != "" && now[d.Path] != ""
+			isUsable := api.Below(d.Path, secret.Values) && d.Path != api.Child(secret.Values, secret.Settings)
+			return isUsable && then[d.Path] != "" && now[d.Path] != ""
 		}
 		return w.reachesPods(d.Path) && !api.Below(d.Path, update.Images)
 	})
