@@ -26,10 +26,6 @@ type Explainer struct {
 	Effect func(s *Scene, of Subject, cause finding.Finding) finding.Finding
 	// Describe summarizes a converged object in a few clauses.
 	Describe func(*Scene, Subject) []string
-	// LeadsTo reports whether an object with some fields passes requests to another one of its namespace.
-	//
-	// Deprecated: Nothing calls it.
-	LeadsTo func(s *Scene, f api.Fields, to api.Key) bool
 	// Remains is a clause that says what outlasts the deletion of an object, if that may surprise people.
 	Remains string
 	// Phase returns one or two words for an object's state, or "" if the general ones will do.

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"maps"
 	"time"
 
 	"starling.dev/starling/api"
@@ -37,13 +36,10 @@ func (p *Pending) Error() string { return p.Message }
 
 // Remaining returns those of a managing step's outputs that remain when it is undone.
 func (s *Step) Remaining(out Outputs) Outputs {
-	if s.Keep != nil {
-		return s.Keep(out)
+	if s.Keep == nil {
+		return Outputs{}
 	}
-
-	kept := out.Clone()
-	maps.DeleteFunc(kept, func(path, _ string) bool { return s.Kept == "" || !api.Below(path, s.Kept) })
-	return kept
+	return s.Keep(out)
 }
 
 // Owns is how an acting step returns its children: as its error, beside its outputs. It is not a

@@ -73,10 +73,6 @@ type Step struct {
 	Portable []string
 	// Lasting keeps the outputs of a step without an Undo when it is undone, unless the object is deleted.
 	Lasting bool
-	// Kept is the path of those outputs of a managing step that remain when it is undone. Optional.
-	//
-	// Deprecated: use Keep.
-	Kept string
 	// Keep returns those outputs of a managing step that remain when it is undone. Optional.
 	Keep func(Outputs) Outputs
 	// AfterUndo is true if the step can't finish until the object's old machine has undone its part. That machine

@@ -12,9 +12,15 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
+var retiredDocs = slices.Concat(
+	finding.Retired("See `DataWithoutVolume` and `VolumeUnused`.", "DatabaseWithoutVolume"),
+	finding.Retired("See `ErrorsInOutput` and `ErrorInLogFile`.", "LastComplaint", "LogsToFile", "OutputBuffered"),
+	finding.Retired("`why` names the last edit of a config or secret.", "PasswordChanged", "ValueForInit"),
+)
+
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: slices.Concat(finding.OfRules(table.Name), findingDocs, retiredContainerDocs,
+		Codes: slices.Concat(finding.OfRules(table.Name), findingDocs, retiredDocs,
 			staleDocs, exitDocs, sleepDocs, loopbackDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
 		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {

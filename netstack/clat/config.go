@@ -36,8 +36,6 @@ var (
 	// errors. They differ, because the kernel drops incoming packets from its own addresses. PickIPv4
 	// returns neither. A network that uses the same range is unlikely to have computers at them.
 	own, translator = netip.MustParseAddr("10.62.63.251"), netip.MustParseAddr("10.62.63.252")
-	// formerOwn stays on a link that an earlier release set up, until the next boot, since open connections use it.
-	formerOwn = netip.MustParseAddr("10.62.0.1")
 	// PodAddress is the IPv4 address that every pod sees as its own (RFC 7335).
 	PodAddress = netip.MustParseAddr("192.0.0.2")
 
@@ -104,8 +102,3 @@ func (p Pod) validate() error {
 	}
 	return nil
 }
-
-// IsOwn reports whether an address is the one that each machine has on the device of its NAT64.
-//
-// Deprecated: The peer finds these addresses by their link.
-func IsOwn(a netip.Addr) bool { return a == own || a == formerOwn }

@@ -44,7 +44,7 @@ func TestNamesThatAPodKeepsMissing(t *testing.T) {
 
 		now := time.Unix(1e9, 0)
 		for range minLookups {
-			if early := s.MissingNames(now); len(early) > 0 {
+			if early := nearMisses(s, now); len(early) > 0 {
 				t.Errorf("%s: reported too early: %v", queries, early)
 			}
 			now = now.Add(lookupTime)
@@ -55,16 +55,26 @@ func TestNamesThatAPodKeepsMissing(t *testing.T) {
 		}
 
 		got := ""
-		for _, m := range s.MissingNames(now) {
+		for _, m := range nearMisses(s, now) {
 			got += m.Name + " is not " + m.Nearest
 		}
 		if got != want {
 			t.Errorf("%s: got %q, want %q", queries, got, want)
 		}
-		if late := s.MissingNames(now.Add(missAge)); len(late) > 0 || len(s.misses.of) > 0 {
+		if late := nearMisses(s, now.Add(missAge)); len(late) > 0 || len(s.misses.of) > 0 {
 			t.Errorf("%s: not forgotten: %v", queries, late)
 		}
 	}
+}
+
+// nearMisses returns the missing names that resemble an existing one.
+func nearMisses(s *Server, now time.Time) (list []MissingName) {
+	for _, m := range s.Misses(now, nil) {
+		if m.Nearest != "" {
+			list = append(list, m)
+		}
+	}
+	return list
 }
 
 func TestANamesakeElsewhereComesBeforeThePodsOwnService(t *testing.T) {
@@ -82,7 +92,7 @@ func TestANamesakeElsewhereComesBeforeThePodsOwnService(t *testing.T) {
 		s.misses.note(client, dns.Question{Name: "webb.", Qtype: dns.TypeA}, dns.RcodeNameError, now)
 	}
 
-	if got := s.MissingNames(now); len(got) != 1 || got[0].Nearest != "webb.data.svc.cluster" {
+	if got := nearMisses(s, now); len(got) != 1 || got[0].Nearest != "webb.data.svc.cluster" {
 		t.Errorf("got %v", got)
 	}
 }
@@ -179,8 +189,8 @@ func TestANameThatSeveralOtherNamespacesHave(t *testing.T) {
 		now = now.Add(lookupTime)
 		s.misses.add(api.Key{Kind: "Pod", Namespace: "shop", Name: "web2"}, "store", now)
 	}
-	got := s.MissingNames(now)
-	if len(got) != 1 || got[0].Namespaces != "blog mail" || got[0] == (MissingName{}) { // callers may compare the type
+	got := nearMisses(s, now)
+	if len(got) != 1 || got[0].Namespaces != "blog mail" {
 		t.Errorf("got %+v", got)
 	}
 }

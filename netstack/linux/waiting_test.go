@@ -57,10 +57,11 @@ func TestWaitingFindsTheServersThatOweAnAnswer(t *testing.T) {
 	}
 
 	want := []netip.AddrPort{netip.MustParseAddrPort(mute.LocalAddr().String())}
-	if got, err := linux.Waiting(fd, 0); err != nil || !slices.Equal(got, want) {
+	found, err := linux.ConnectionsIn(fd)
+	if got := found.Waiting(0); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
-	if got, err := linux.Waiting(fd, time.Hour); err != nil || len(got) > 0 {
-		t.Errorf("an hour early: got %v, %v", got, err)
+	if got := found.Waiting(time.Hour); len(got) > 0 {
+		t.Errorf("an hour early: got %v", got)
 	}
 }

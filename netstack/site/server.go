@@ -142,7 +142,6 @@ func (s *Server) addTraffic(r *Report, now time.Time) {
 
 	r.Outcomes = s.handler.outcomes.rows(sites, s.cfg.Endpoints, now)
 	r.Traffic = s.handler.outcomes.samples(sites, s.cfg.Endpoints)
-	r.fillDeprecated()
 }
 
 // Run serves the ports while there are sites, until the context ends or another server replaces it.

@@ -99,27 +99,7 @@ type Report struct {
 	Failures map[string]string
 	// Requests counts the requests for pods since the process started, and Errors those with a status of 500 or more.
 	Requests, Errors int64
-	// Deprecated: Use Outcomes.
-	Failing []FailingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes. This is always empty.
-	Rejecting []RejectingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes. This is always empty.
-	Declining []DecliningRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes.
-	Defective []DefectiveRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes.
-	Frequent []FrequentFailure `json:",omitempty"`
-	// Deprecated: Use Outcomes. This is always empty.
-	Disagreeing []DisagreeingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes.
-	Refusing []RefusingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes.
-	Denying []DenyingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes.
-	Limited []LimitedRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes.
-	UnknownHosts []string `json:",omitempty"`
-	// Outcomes says how recent requests have ended. A process of an earlier release leaves it out.
+	// Outcomes says how recent requests have ended.
 	Outcomes []traffic.Outcome `json:",omitempty"`
 	// Traffic holds the counts of the routes and their pods.
 	Traffic []traffic.Sample `json:",omitempty"`

@@ -58,7 +58,7 @@ func TestVariablesStayOutOfTheBundle(t *testing.T) {
 	d := tempDir(t)
 	t.Chdir(t.TempDir())
 	must(t, d.Write(id, host.Content{Env: map[string]string{"A": "hunter2\nB=1"}}),
-		os.WriteFile("config.json", []byte(`{"process":{}}`), 0o600), CompleteBundle(d.EnvFile(id)))
+		os.WriteFile("config.json", []byte(`{"process":{}}`), 0o600), CompleteBundleAt(".", d.EnvFile(id)))
 	if target, _ := os.Readlink("config.json"); !strings.HasPrefix(target, string(d)) {
 		t.Errorf("the spec is at %q", target)
 	}

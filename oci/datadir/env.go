@@ -80,11 +80,6 @@ func withValues(list []string, words map[string]string) []string {
 	return list
 }
 
-// CompleteBundle adds the variables of an env file to the bundle in the working directory.
-//
-// Deprecated: Use [CompleteBundleAt].
-func CompleteBundle(file string) error { return CompleteBundleAt(".", file) }
-
 // CompleteBundleAt adds the variables of an env file, and the values of the command, to the bundle in a directory.
 func CompleteBundleAt(dir, file string) error {
 	name := dir + "/config.json" // filepath.Join would drop a ".." after a link

@@ -70,13 +70,3 @@ func (l *Leases) remaining(s *lease, present []byte, g grant, told expiry) time.
 	}
 	return min(left, told.left)
 }
-
-// Watch does nothing.
-//
-// Deprecated: The voters time each lease from its last renewal.
-func (l *Leases) Watch(id string) {}
-
-// Unwatch does nothing.
-//
-// Deprecated: See [Leases.Watch].
-func (l *Leases) Unwatch(id string) {}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -44,7 +43,7 @@ func (t *Tree) CheckJargon() (problems []string) {
 	}
 	anyOf := words(strings.Join(all, "|"))
 	for _, text := range t.Texts {
-		released := slices.Contains([]string{"deprecated.go", "gone.txt", "exports.txt"}, path.Base(text.Path)) // old names can't change
+		released := path.Base(text.Path) == "gone.txt" // old names can't change
 		if !anywhere(text.Path) || released {
 			continue
 		}
