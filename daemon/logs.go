@@ -57,7 +57,7 @@ func (d *Daemon) newShipper() *shipping.Shipper {
 	cluster := shipping.Cluster{Core: d.core, Secret: d.secrets.Values}
 	return shipping.New(shipping.Config{
 		Logs: d.logs, Dir: filepath.Join(d.cfg.Data, "pods"), Machine: d.name,
-		Permit: cluster.Permit, Headers: cluster.Headers, Log: d.cfg.Logger,
+		Headers: cluster.Headers, Log: d.cfg.Logger,
 	})
 }
 

@@ -20,9 +20,9 @@ func withJoinCode(out string, err error) error {
 	}
 
 	lines := strings.Split(strings.TrimSpace(out), "\n") // a login script may have printed some
-	code, ok := strings.CutPrefix(lines[len(lines)-1], "code: ")
-	if !ok {
-		code = olderJoinCode(err.Error())
+	code, hasCode := strings.CutPrefix(lines[len(lines)-1], "code: ")
+	if !hasCode {
+		return err
 	}
 	return joinError{err, code}
 }

@@ -27,7 +27,7 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 	case req.GetAll() && s.forMachines:
 		err = s.mergedLogs.SendOwn(ctx, q, out.Send)
 	case req.GetAll():
-		err = s.mergedLogs.Send(ctx, q, out.ResponseHeader(), out.Send)
+		err = s.mergedLogs.Send(ctx, q, out.Send)
 	default:
 		err = s.sendOneLog(ctx, req, q, out.Send)
 	}

@@ -8,11 +8,11 @@ const CodeHeader = "Starling-Code"
 // The namespace may be empty.
 const ObjectHeader = "Starling-Object"
 
-// LogsHeader is in the answer to Logs of a peer that knows the fields all, labels and grep. An older peer ignores them.
-const LogsHeader = "Starling-Logs"
-
-// LogsUntilHeader is in the answer to Logs of a peer that knows the field until_ms. An older peer ignores it, and sends later lines too.
-const LogsUntilHeader = "Starling-Logs-Until"
+// A peer of 0.4.0 uses an answer to Logs only if it has these headers.
+const (
+	LogsHeader      = "Starling-Logs"
+	LogsUntilHeader = "Starling-Logs-Until"
+)
 
 // UsersCheck is the check in a HealthResponse by which a peer shows that it enforces the cluster's users. An upgrade to a
 // release without it fails its trial.

@@ -5277,7 +5277,7 @@ type LogsRequest struct {
 	Labels        map[string]string `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with all: only the pods that have these labels
 	Grep          string            `protobuf:"bytes,9,opt,name=grep,proto3" json:"grep,omitempty"`                                                                               // only the lines that match this regular expression (RE2); tail counts the matches
 	TailEach      bool              `protobuf:"varint,10,opt,name=tail_each,json=tailEach,proto3" json:"tail_each,omitempty"`                                                     // with all: tail counts the lines of each container, not of the whole stream
-	UntilMs       int64             `protobuf:"varint,11,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`                                                        // only the lines before this time, and tail counts these; 0: no end. Not with follow. See LogsUntilHeader
+	UntilMs       int64             `protobuf:"varint,11,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`                                                        // only the lines before this time, and tail counts these; 0: no end. Not with follow
 	Raw           bool              `protobuf:"varint,12,opt,name=raw,proto3" json:"raw,omitempty"`                                                                               // leave the pods' credentials in the lines; takes the right to reveal. A peer of 0.4.0 always leaves them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7367,7 +7367,6 @@ type TopResponse struct {
 	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
 	Volumes       []*VolumeData          `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"` // only homes
 	Machines      []*MachineUsage        `protobuf:"bytes,4,rep,name=machines,proto3" json:"machines,omitempty"`
-	Older         []string               `protobuf:"bytes,5,rep,name=older,proto3" json:"older,omitempty"` // the machines whose release measures neither the whole machine nor the network and disk of containers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7426,13 +7425,6 @@ func (x *TopResponse) GetVolumes() []*VolumeData {
 func (x *TopResponse) GetMachines() []*MachineUsage {
 	if x != nil {
 		return x.Machines
-	}
-	return nil
-}
-
-func (x *TopResponse) GetOlder() []string {
-	if x != nil {
-		return x.Older
 	}
 	return nil
 }
@@ -12609,15 +12601,14 @@ const file_starling_proto_rawDesc = "" +
 	"\breceived\x18\x06 \x01(\x03R\breceived\x12\x12\n" +
 	"\x04sent\x18\a \x01(\x03R\x04sent\x12\x1b\n" +
 	"\tdisk_used\x18\b \x01(\x03R\bdiskUsed\x12\x1b\n" +
-	"\tdisk_size\x18\t \x01(\x03R\bdiskSize\"\xf1\x01\n" +
+	"\tdisk_size\x18\t \x01(\x03R\bdiskSize\"\xe1\x01\n" +
 	"\vTopResponse\x12;\n" +
 	"\n" +
 	"containers\x18\x01 \x03(\v2\x1b.starling.v1.ContainerUsageR\n" +
 	"containers\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x121\n" +
 	"\avolumes\x18\x03 \x03(\v2\x17.starling.v1.VolumeDataR\avolumes\x125\n" +
-	"\bmachines\x18\x04 \x03(\v2\x19.starling.v1.MachineUsageR\bmachines\x12\x14\n" +
-	"\x05older\x18\x05 \x03(\tR\x05older\"N\n" +
+	"\bmachines\x18\x04 \x03(\v2\x19.starling.v1.MachineUsageR\bmachinesJ\x04\b\x05\x10\x06\"N\n" +
 	"\rSeriesRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x19\n" +
 	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\"\x98\x02\n" +

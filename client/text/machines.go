@@ -92,11 +92,6 @@ func Transfer(i *apiv1.Image) string {
 
 // Top lists the resource usage of containers, sorted by CPU or memory, highest first.
 func (s Style) Top(list []*apiv1.ContainerUsage, byMemory bool) string {
-	return s.ContainerUsage(list, byMemory, nil)
-}
-
-// ContainerUsage is like [Style.Top], and shows no network and disk for the containers on the older machines, which don't measure them.
-func (s Style) ContainerUsage(list []*apiv1.ContainerUsage, byMemory bool, older []string) string {
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b *apiv1.ContainerUsage) int {
 		if byMemory {
@@ -110,15 +105,12 @@ func (s Style) ContainerUsage(list []*apiv1.ContainerUsage, byMemory bool, older
 		if u.GetMemory() > 0 {
 			memory = size(u.GetMemory())
 		}
-		rates := []string{rate(u.GetReceived()), rate(u.GetSent()), rate(u.GetDiskRead()), rate(u.GetDiskWritten())}
-		if slices.Contains(older, u.GetMachine()) {
-			rates = []string{none, none, none, none}
-		}
-		rows = append(rows, append([]string{
+		rows = append(rows, []string{
 			client.KeyOf(u.GetKey()).String(), u.GetContainer(), u.GetMachine(),
 			ofLimit(api.FormatCPU(u.GetCpuMilli()), u.GetCpuLimitMilli(), api.FormatCPU),
 			ofLimit(memory, u.GetMemoryLimit(), size),
-		}, rates...))
+			rate(u.GetReceived()), rate(u.GetSent()), rate(u.GetDiskRead()), rate(u.GetDiskWritten()),
+		})
 	}
 	return s.Table(rows)
 }

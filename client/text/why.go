@@ -13,7 +13,7 @@ import (
 // a finding is more than a notice, that comes first.
 func (s Style) Why(w *apiv1.WhyResponse) string {
 	var b strings.Builder
-	findings := findingsOf(w)
+	findings := w.GetFindings()
 	if w.GetVerdict() == "converged" && isTrouble(w.GetSeverity()) {
 		b.WriteString(s.findings(findings, false))
 		b.WriteString(s.paint(sgrDim, "its verdict is converged, since all its steps are done") + "\n")

@@ -163,7 +163,7 @@ func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume) (
 	}
 	v.Say("fetching backup %s of %s on %s", b.GetId(), timeOf(b).Format(time.RFC3339), machine)
 	got, err := v.Peer.Backups(ctx, &apiv1.BackupsRequest{Key: v.Key, Machine: machine, Fetch: b.GetId(), Into: into.Key})
-	if s.Size > 0 && isFull(err) {
+	if s.Size > 0 && client.Is(err, api.VolumeFull) {
 		err = fmt.Errorf("backup %s does not fit into %s; increase the size of %s, and restore again", b.GetId(), api.FormatBytes(s.Size), client.KeyOf(v.Key))
 	} else if err == nil && got.GetData() == "" {
 		err = fmt.Errorf("%s does not find the backup %s", machine, b.GetId())

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -16,18 +15,5 @@ func TestTheBackupOfAnotherClusterIsNotRestoredUnasked(t *testing.T) {
 	}
 	if err := ambiguous(state{}, []*apiv1.VolumeBackup{other, other}); err != nil {
 		t.Errorf("a new cluster gets %v", err)
-	}
-}
-
-func TestAFullVolumeIsKnownByItsCode(t *testing.T) {
-	for err, want := range map[error]bool{
-		api.Errorf(api.VolumeFull, "in any words"):          true,
-		api.Errorf(api.Internal, "no space left on device"): true,
-		api.Errorf(api.DiskFull, "no space left on device"): false,
-		nil: false,
-	} {
-		if isFull(err) != want {
-			t.Errorf("%v: got %v", err, !want)
-		}
 	}
 }

@@ -43,7 +43,6 @@ type feed struct {
 	backlog int            // the lines that it has announced, if the query has a tail
 	short   int            // those of them that it has failed to send, unknown to the merge yet
 	failed  bool           // since the last line
-	old     bool           // the failure is an older release
 	notice  *apiv1.LogLine // not sent yet
 	// The stream resumes at the time last, after the sameTime lines that were received with exactly that time.
 	last     int64
@@ -85,12 +84,6 @@ func (f *feed) outcome() (backlog int, hasLog, failed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.backlog, f.hasLog, f.failed
-}
-
-func (f *feed) isOld() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.old
 }
 
 func (f *feed) pop() {
@@ -142,7 +135,6 @@ func (f *feed) fail(err error) {
 		return
 	}
 
-	f.old = IsOldRelease(err)
 	f.failed, f.notice = true, notice(f.name, fmt.Sprintf("the lines of %s are missing: %v", f.name, err), false)
 }
 

@@ -176,19 +176,16 @@ func (m *Merge) count() (found bool) {
 
 func (m *Merge) verdict() error {
 	var lacking []string
-	found, onlyOld := false, true
+	found := false
 	for _, name := range slices.Sorted(maps.Keys(m.feeds)) {
 		_, hasLog, failed := m.feeds[name].outcome()
 		found = found || hasLog
 		if failed && (hasLog || m.feeds[name].hasPods) {
 			lacking = append(lacking, name)
-			onlyOld = onlyOld && m.feeds[name].isOld()
 		}
 	}
 
 	switch {
-	case len(lacking) > 0 && onlyOld:
-		return api.Errorf(api.Invalid, "the output is incomplete: it lacks the pods on %s; run `peer upgrade`", strings.Join(lacking, ", "))
 	case len(lacking) > 0:
 		return api.Errorf(api.MachineUnreachable, "the output is incomplete: it lacks the pods on %s", strings.Join(lacking, ", "))
 	case !found:

@@ -76,21 +76,6 @@ func TestMachinesThatDoNotAnswerAreNamed(t *testing.T) {
 	})
 }
 
-func TestOlderReleaseIsNoFaultOfTheNetwork(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		old := Machine{HasPods: true, Read: func(context.Context, Query, sender) error { return ErrOldRelease }}
-		machines := map[string]Machine{"m1": says(true, hasLog, line(1, "a")), "m2": old}
-		if _, err := merged(t, Query{}, machines); api.CodeOf(err) != api.Invalid || !strings.HasSuffix(err.Error(), "m2; run `peer upgrade`") {
-			t.Errorf("it ends with %v", err)
-		}
-
-		machines["m3"] = Machine{HasPods: true, Absent: errors.New("it can't be reached")}
-		if _, err := merged(t, Query{}, machines); api.CodeOf(err) != api.MachineUnreachable {
-			t.Errorf("with a machine that is away, it ends with %v", err)
-		}
-	})
-}
-
 func TestLiveLinesWaitForEarlierOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := Machine{Read: func(ctx context.Context, q Query, send sender) error {

@@ -21,12 +21,11 @@ const (
 	recipientRefused = "RecipientRefused"
 	heartbeatFails   = "HeartbeatFails"
 	onlyUnmatched    = "OnlyUnmatched"
-	senderTooOld     = "SenderTooOld"
 )
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: []finding.Doc{
+		Codes: append([]finding.Doc{
 			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried. " +
 				"Attempts are at most 5 minutes apart, unless the receiver asks for more. After 400, 403, 413 or 422, it is sent " +
 				"without causes and remedies."},
@@ -35,11 +34,10 @@ func explainer() lifecycle.Explainer {
 			{Code: recipientRefused, Means: "The mail server refused a recipient of the alert's last message. Only the others got it."},
 			{Code: heartbeatFails, Means: "The last request for the URL of the alert's heartbeat has failed."},
 			{Code: onlyUnmatched, Means: "An entry of the alert's only names an object that it does not cover. Only `why` shows that."},
-			{Code: senderTooOld, Means: "A manager's release lacks alerts. An alert that falls to that machine is not sent."},
 			{Code: TooManyProblems, Means: "More problems are firing than an alert keeps track of. Only its receiver is told that. " +
 				"An alert tracks 120, of which 80 may be less than critical."},
 			{Code: api.ValueMissing, Means: "A secret lacks a value that the alert needs."},
-		},
+		}, finding.Retired("Every peer of a cluster sends alerts.", "SenderTooOld")...),
 		Findings: findings, Describe: describe,
 	}
 }
@@ -53,7 +51,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		return missing
 	}
 
-	list := append(oldSenders(s, o.Key), unmatched(s, SpecOf(o.Key, o.Fields))...)
+	list := unmatched(s, SpecOf(o.Key, o.Fields))
 	status, test := StatusOf(o.Results[stepSend].Outputs), "peer alert test "+o.Key.String()
 	if f := status.Receiver; f.Reason != "" {
 		list = append(list, finding.Finding{

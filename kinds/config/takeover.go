@@ -26,6 +26,10 @@ var unfinishedDoc = finding.Doc{
 	Means: "`peer deploy --from-docker` has begun to stop Docker's containers, and has not opened the project's ports yet.",
 }
 
+func findings(_ *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	return unfinishedTakeover(of.Object)
+}
+
 func unfinishedTakeover(o *lifecycle.Object) []finding.Finding {
 	if !ClosesPorts(o) {
 		return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -43,7 +42,7 @@ func (s Merged) SendOwn(ctx context.Context, q logs.Query, send sendLine) error 
 }
 
 // Send sends the selected lines of all machines in the order of time.
-func (s Merged) Send(ctx context.Context, q logs.Query, header http.Header, send sendLine) error {
+func (s Merged) Send(ctx context.Context, q logs.Query, send sendLine) error {
 	var noLog *api.Error
 	var expected bool
 	err := s.Read(ctx, func(c *peer.Core) *api.Error {
@@ -51,7 +50,6 @@ func (s Merged) Send(ctx context.Context, q logs.Query, header http.Header, send
 			return api.Errorf(api.Invalid, "%s has no pods; name a pod, a deployment, a job or a namespace", q.Key)
 		}
 		noLog, expected = s.whyNoLog(c, q)
-		nameOlder(c, q, header)
 		return nil
 	})
 	if err != nil {
@@ -116,7 +114,7 @@ func podsByMachine(c *peer.Core, q logs.Query) map[string][]string {
 }
 
 // machinesWithLogs returns the machines that may have selected logs. Any may have those of a pod that has ended, except for a
-// member that the namespace rules out, and an older release.
+// member that the namespace rules out.
 func (s Merged) machinesWithLogs(ctx context.Context, q logs.Query) (map[string]logs.Machine, error) {
 	var members []peer.MemberInfo
 	var placed map[string][]string
@@ -127,7 +125,7 @@ func (s Merged) machinesWithLogs(ctx context.Context, q logs.Query) (map[string]
 		cluster := c.Cluster(nil)
 		members = slices.DeleteFunc(c.Members(), func(m peer.MemberInfo) bool {
 			ruledOut := m.Member && !selector.Of(cluster, q.Key.Namespace).Allows(cluster, m.Name)
-			return len(placed[m.Name]) == 0 && (ruledOut || hasOldLogs(c, m.Name))
+			return len(placed[m.Name]) == 0 && ruledOut
 		})
 		return nil
 	})
@@ -163,8 +161,8 @@ func (s Merged) readLogsOf(ctx context.Context, m peer.MemberInfo, q logs.Query,
 	}
 
 	err := Pass(ctx, s.Client(m.ID, m.Name), requestOf(q), each)
-	if err == nil || logs.IsOldRelease(err) {
-		return err
+	if err == nil {
+		return nil
 	}
 	return fmt.Errorf("%.500s", printable.Line(rpc.Message(err)))
 }

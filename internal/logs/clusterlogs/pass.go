@@ -17,12 +17,7 @@ func Pass(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1.Log
 	}
 	defer in.Close()
 
-	more := in.Receive()
-	if err := checkRelease(req, in); err != nil {
-		return err
-	}
-
-	for ; more; more = in.Receive() {
+	for in.Receive() {
 		if err := send(in.Msg()); err != nil {
 			return err
 		}

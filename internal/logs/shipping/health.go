@@ -20,8 +20,7 @@ const (
 	lossShown = time.Hour
 )
 
-// Blocked is an error that is not the receiver's fault, and has its own remedy. Without a remedy, the config has a finding
-// of its own for it, and machines report none.
+// Blocked is an error that is not the receiver's fault, and has its own remedy.
 type Blocked struct{ Cause, Remedy string }
 
 func (b Blocked) Error() string { return b.Cause }
@@ -33,7 +32,6 @@ type health struct {
 	failing  time.Time // the first of the failures
 	cause    string
 	remedy   string // empty if the receiver is at fault
-	quiet    bool   // the config's own finding tells of it
 
 	firstLoss, lastLoss time.Time
 	loss, lossRemedy    string
@@ -53,8 +51,8 @@ func (h *health) attempted(err error) int {
 	}
 	h.failures++
 	h.cause = fmt.Sprintf("%.300s", printable.Line(err.Error()))
-	blocked, isBlocked := errors.AsType[Blocked](err)
-	h.remedy, h.quiet = blocked.Remedy, isBlocked && blocked.Remedy == ""
+	blocked, _ := errors.AsType[Blocked](err)
+	h.remedy = blocked.Remedy
 	return h.failures
 }
 
@@ -79,7 +77,7 @@ func (h *health) findings(entry string) (list []finding.Finding) {
 			Sentence: sentence, Remedy: finding.Remedy{Text: remedy},
 		})
 	}
-	if h.failures >= failuresToReport && !h.quiet {
+	if h.failures >= failuresToReport {
 		remedy := cmp.Or(h.remedy, fmt.Sprintf("repair the receiver, or correct the value %s of config/%s", entry, logs.Shipping))
 		add(finding.LogShippingFailed, h.failing, "logs can't be sent: "+h.cause, remedy+"; the lines wait meanwhile")
 	}

@@ -120,9 +120,6 @@ func (s *sender) connect(ctx context.Context) (err error) {
 	if s.to != nil {
 		return nil
 	}
-	if err := s.cfg.Permit(ctx); err != nil {
-		return err
-	}
 
 	var headers map[string]string
 	if s.entry == entryOTLP {

@@ -19,8 +19,7 @@ type Config struct {
 	Dir string
 	// Machine returns this machine's name.
 	Machine func() string
-	// Permit returns an error if nothing may be sent yet, and Headers the values of the secret. Both are called before each connection.
-	Permit  func(context.Context) error
+	// Headers returns the values of the secret. It is called before each connection.
 	Headers func(context.Context) (map[string]string, error)
 	Log     *slog.Logger
 }

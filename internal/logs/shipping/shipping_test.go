@@ -51,7 +51,6 @@ func until(t testing.TB, what string, met func() bool) {
 func ship(t *testing.T, m *logtest.Machine, entries map[string]string) (s *Shipper, stop func()) {
 	s = New(Config{
 		Logs: m.Store, Dir: m.Config.StateDir, Machine: func() string { return "m1" }, Log: slog.New(slog.DiscardHandler),
-		Permit: func(context.Context) error { return nil },
 		Headers: func(context.Context) (map[string]string, error) {
 			return map[string]string{"Authorization": token}, nil
 		},

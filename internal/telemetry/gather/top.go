@@ -3,7 +3,6 @@ package gather
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -14,9 +13,8 @@ import (
 	"starling.dev/starling/volumes/record"
 )
 
-// completeTop adds the usage of this machine, self, to the answers of the asked machines, and sorts all. machine may be nil.
-func completeTop(out *apiv1.TopResponse, asked []string, self string, here []*apiv1.ContainerUsage, machine *apiv1.MachineUsage) {
-	out.Older = olderIn(out, asked)
+// completeTop adds the usage of this machine, self, to the answers of the others, and sorts all. machine may be nil.
+func completeTop(out *apiv1.TopResponse, self string, here []*apiv1.ContainerUsage, machine *apiv1.MachineUsage) {
 	for _, u := range here {
 		u.Machine = self
 	}
@@ -56,7 +54,7 @@ func (g Cluster) Top(ctx context.Context, req *apiv1.TopRequest, alone bool) (*a
 	if err != nil {
 		return nil, err
 	}
-	completeTop(out, slices.Sorted(maps.Keys(others)), self, here, machine)
+	completeTop(out, self, here, machine)
 	if alone {
 		return out, nil
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/oci"
 )
 
@@ -18,12 +17,5 @@ func TestRates(t *testing.T) {
 		2*time.Second)
 	if len(got) != 1 || got[0].GetKey().GetName() != "busy" || got[0].GetCpuMilli() != 500 || got[0].GetMemory() != 7 {
 		t.Errorf("rates returned %v", got)
-	}
-}
-
-func TestMachineThatAnswersWithoutItsUsageIsOlder(t *testing.T) {
-	answer := &apiv1.TopResponse{View: &apiv1.View{Unreachable: []string{"away"}}, Machines: []*apiv1.MachineUsage{{Machine: "new"}}}
-	if got := olderIn(answer, []string{"away", "new", "old"}); len(got) != 1 || got[0] != "old" {
-		t.Errorf("got %v", got)
 	}
 }

@@ -50,12 +50,7 @@ func TestAppsAndProjectsShowStateImageAndURL(t *testing.T) {
 	f.run(t, "status", "deployment/shop/web").wantOut(t, "APP-REV")
 	f.run(t, "apps", "shop", "-n", "wiki").wantErr(t, exit.Error, "leave one of them out")
 
-	status.Apps = nil
-	older := f.run(t, "apps")
-	older.wantOut(t, "shop/web   1/1     ready   web:1   -")
-	older.wantErr(t, exit.OK, "too old to tell URLs")
-
-	status.Objects = nil
+	status.Apps, status.Objects = nil, nil
 	f.run(t, "apps", "wiki").wantErr(t, exit.Error, "there is no project wiki")
 }
 

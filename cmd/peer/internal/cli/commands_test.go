@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/internal/spec/wire"
 )
 
 func web() *apiv1.Key { return &apiv1.Key{Kind: "Pod", Namespace: "default", Name: "web"} }
@@ -108,8 +108,9 @@ func TestApplyRefusesBadFiles(t *testing.T) {
 // Problems that only the peer can find are shown at their place in the file, too.
 func TestProblemsOfThePeerAreFoundInTheFile(t *testing.T) {
 	f := &fake{apply: func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
-		return nil, refusal(connect.CodeInvalidArgument, &api.Error{
+		return nil, wire.Error(&api.Error{
 			Code: api.SpecInvalid, Message: "pod/web is not valid; nothing was changed",
+			Object:   api.Key{Kind: "Pod", Namespace: "default", Name: "web"},
 			Problems: []api.Problem{{Path: "spec.containers.app.image", Message: "it has too many colons: a:b:c"}},
 		})
 	}}

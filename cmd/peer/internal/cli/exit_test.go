@@ -84,15 +84,13 @@ func TestInterruptionIsQuiet(t *testing.T) {
 
 func TestAPeersProblemsAreShownInTheirDocument(t *testing.T) {
 	const file = "kind: Config\nname: a\n---\nkind: Config\nname: b\n"
-	for message, object := range map[string]string{"in other words": "Config/default/b", "config/b is invalid": ""} {
-		f := &fake{apply: func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
-			said := &api.Error{Code: api.SpecInvalid, Message: message, Problems: []api.Problem{{Path: "name", Message: "it is wrong"}}}
-			err := connect.NewError(connect.CodeInvalidArgument, said)
-			err.Meta().Set(apiv1.CodeHeader, said.Code)
-			err.Meta().Set(apiv1.ObjectHeader, object)
-			return nil, err
-		}}
-		line := typed{args: []string{"apply", "-f", "-"}, in: strings.NewReader(file)}
-		execute(t, f.serve(t), line).wantErr(t, exit.Error, "standard input:5:")
-	}
+	f := &fake{apply: func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
+		said := &api.Error{Code: api.SpecInvalid, Message: "in any words", Problems: []api.Problem{{Path: "name", Message: "it is wrong"}}}
+		err := connect.NewError(connect.CodeInvalidArgument, said)
+		err.Meta().Set(apiv1.CodeHeader, said.Code)
+		err.Meta().Set(apiv1.ObjectHeader, "Config/default/b")
+		return nil, err
+	}}
+	line := typed{args: []string{"apply", "-f", "-"}, in: strings.NewReader(file)}
+	execute(t, f.serve(t), line).wantErr(t, exit.Error, "standard input:5:")
 }

@@ -39,7 +39,6 @@ type fake struct {
 	events   func(*apiv1.EventsRequest, *connect.ServerStream[apiv1.Event]) error
 	watched  *apiv1.WatchRequest // the last watch request
 	watch    func(context.Context, *connect.ServerStream[apiv1.ObjectState]) error
-	oldLogs  bool // it ignores all and grep
 	logs     func(*apiv1.LogsRequest, *connect.ServerStream[apiv1.LogLine]) error
 	exec     func(*connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error
 	oneOff   func(*connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error
@@ -125,10 +124,6 @@ func (f *fake) Watch(ctx context.Context, r *apiv1.WatchRequest, s *connect.Serv
 	return f.watch(ctx, s)
 }
 func (f *fake) Logs(_ context.Context, r *apiv1.LogsRequest, s *connect.ServerStream[apiv1.LogLine]) error {
-	if !f.oldLogs {
-		s.ResponseHeader().Set(apiv1.LogsHeader, "1")
-		s.ResponseHeader().Set(apiv1.LogsUntilHeader, "1")
-	}
 	return f.logs(r, s)
 }
 func (f *fake) Exec(_ context.Context, s *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error {

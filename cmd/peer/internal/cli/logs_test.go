@@ -2,8 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -13,7 +11,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/logs"
 )
 
 type lineStream = connect.ServerStream[apiv1.LogLine]
@@ -58,16 +55,6 @@ func TestIncompleteLogsFail(t *testing.T) {
 	if o.code != exit.Error || o.out != "web-1 | hello\n" || o.errs != "the lines of m2 are missing\npeer: the output is incomplete\n" {
 		t.Errorf("got %+v", o)
 	}
-}
-
-func TestAnOlderPeerDoesNotSeemToMergeOrSearch(t *testing.T) {
-	f := &fake{oldLogs: true, logs: func(_ *apiv1.LogsRequest, s *lineStream) error { return s.Send(&apiv1.LogLine{Line: []byte("hello")}) }}
-	having(f, "deployment/web", "").run(t, "logs", "namespace/shop").wantErr(t, exit.Error, "older release")
-	f.run(t, "logs", "pod/web", "--all", "--grep", "x").wantErr(t, exit.Error, "older release")
-	f.run(t, "logs", "pod/web", "--grep", "x").wantErr(t, exit.Error, "older release")
-	f.run(t, "logs", "pod/web", "--until", "1h").wantErr(t, exit.Error, "older release can't end logs")
-	f.run(t, "logs", "deployment/web", "--all", "--until", "1h").wantErr(t, exit.Error, "older release")
-	f.run(t, "logs", "pod/web").wantOut(t, "hello\n")
 }
 
 func TestUntilIncludesTheTimeThatItNames(t *testing.T) {
@@ -159,30 +146,6 @@ func withPods(names ...string) *fake {
 		})
 	}
 	return &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) { return &apiv1.GetResponse{Objects: pods}, nil }}
-}
-
-func TestAllPodsAreReadDuringAnUpgrade(t *testing.T) {
-	for oldPeer, blamed := range map[bool]string{true: "the peer", false: "machine/m2"} {
-		f := withPods("default/web-0", "default/web-1")
-		f.oldLogs = oldPeer
-		f.logs = func(r *apiv1.LogsRequest, s *lineStream) error {
-			switch {
-			case r.GetKey().GetKind() == "Pod" && !r.GetAll():
-				return s.Send(&apiv1.LogLine{Line: fmt.Append(nil, "last ", r.GetTail())})
-			case oldPeer:
-				return refusal(connect.CodeInvalidArgument, api.Errorf(api.Invalid, "deployment/web has no containers"))
-			}
-			s.ResponseHeader().Set(logs.OlderHeader, "machine/m2")
-			return s.Send(&apiv1.LogLine{Stream: "notice", Line: []byte("the lines of m2 are missing")})
-		}
-
-		o := f.run(t, "logs", "deployment/web", "--all", "--tail", "2")
-		got := slices.Sorted(strings.Lines(o.out))
-		said := strings.HasPrefix(o.errs, blamed+" reports an older release") && strings.Count(o.errs, "\n") == 1
-		if o.code != exit.OK || !said || !slices.Equal(got, []string{"web-0 | last 2\n", "web-1 | last 2\n"}) {
-			t.Errorf("with an older peer %v: got %+v", oldPeer, o)
-		}
-	}
 }
 
 func TestALabelFindsItsNamespace(t *testing.T) {

@@ -94,7 +94,7 @@ func addCommands(c *command.Parts, root *cobra.Command) {
 	command.AddGroup(root, other)
 	root.SetHelpCommandGroupID(other)
 	root.SetCompletionCommandGroupID(other)
-	root.AddCommand(cluster.RelayCommand(c), specs.ImportCommand(c), exit.CodesTopic())
+	root.AddCommand(cluster.RelayCommand(c), exit.CodesTopic())
 }
 
 // alias hides a command under a word that people know from other tools.

@@ -25,7 +25,7 @@ var authorCommands = []string{
 
 // offlineCommands call no peer, so they take no --on and no --socket. They take --lab, which the manual's alias adds to every command.
 // A group stands for its subcommands.
-var offlineCommands = []string{"config", "context", "demo-image", "import", "lab", "sim", "version"}
+var offlineCommands = []string{"config", "context", "demo-image", "lab", "sim", "version"}
 
 // selectors choose a command's target. An empty one, as from a variable that is not set, would choose the default instead: the live
 // volume, production, or the current cluster.

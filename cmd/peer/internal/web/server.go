@@ -84,8 +84,8 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	calls.Handle("POST /api/spec", call(edit.spec))
 	calls.Handle("POST /api/plan", call(edit.plan))
 	calls.Handle("POST /api/apply", call(edit.apply))
-	calls.Handle("GET /api/overview", stream(peer.Overview, nil))
-	calls.Handle("GET /api/logs", stream(peer.Logs, checkUntil))
+	calls.Handle("GET /api/overview", stream(peer.Overview))
+	calls.Handle("GET /api/logs", stream(peer.Logs))
 	calls.Handle("GET /api/exec", socket(terminal(peer)))
 	calls.Handle("GET /api/run", socket(runCommand(ctx, s.cfg.Program)))
 

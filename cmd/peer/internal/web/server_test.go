@@ -11,11 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"connectrpc.com/connect"
 	"github.com/coder/websocket"
 
-	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/client"
 )
 
@@ -125,30 +122,6 @@ func TestButtonsRunOnlyTheirCommands(t *testing.T) {
 	} {
 		if got, err := exchange(t, s, "run", s.token, `{"input": "!", "args": [`+args+`]}`); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: %s, %v", args, got, err)
-		}
-	}
-}
-
-// olderPeer ignores the end of a time range.
-type olderPeer struct {
-	apiv1connect.UnimplementedStarlingHandler
-}
-
-func (olderPeer) Logs(_ context.Context, _ *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
-	return out.Send(&apiv1.LogLine{Stream: "stdout"})
-}
-
-func TestAnOlderPeerDoesNotSeemToEndLogsAtATime(t *testing.T) {
-	_, handler := apiv1connect.NewStarlingHandler(olderPeer{})
-	peer := httptest.NewServer(handler)
-	defer peer.Close()
-	s := newServer(t)
-	s.cfg.Peer.StarlingClient = apiv1connect.NewStarlingClient(peer.Client(), peer.URL)
-
-	for request, refused := range map[string]bool{`{}`: false, `{"untilMs": 1}`: true} {
-		got, err := exchange(t, s, "logs", s.token, request)
-		if err != nil || strings.Contains(got, "older release") != refused || strings.Contains(got, "stdout") == refused {
-			t.Errorf("%s: got %s, %v; want a refusal instead of the line: %t", request, got, err, refused)
 		}
 	}
 }

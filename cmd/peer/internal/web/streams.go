@@ -61,19 +61,8 @@ func socket(serve func(context.Context, page) error) http.Handler {
 	})
 }
 
-// checkUntil fails if the peer has ignored the end of a time range.
-func checkUntil(req *apiv1.LogsRequest, in *connect.ServerStreamForClient[apiv1.LogLine]) error {
-	if req.GetUntilMs() != 0 && in.Err() == nil && in.ResponseHeader().Get(apiv1.LogsUntilHeader) == "" {
-		return errors.New("the peer runs an older release, which can't end logs at a time; run `peer upgrade`, or leave “To” empty")
-	}
-	return nil
-}
-
-// stream passes the messages of a call on to the page, until one of the two ends. check may refuse the answer before its first
-// message, and may be nil.
-func stream[Request, Message any](open func(context.Context, *Request) (*connect.ServerStreamForClient[Message], error),
-	check func(*Request, *connect.ServerStreamForClient[Message]) error,
-) http.Handler {
+// stream passes the messages of a call on to the page, until one of the two ends.
+func stream[Request, Message any](open func(context.Context, *Request) (*connect.ServerStreamForClient[Message], error)) http.Handler {
 	return socket(func(ctx context.Context, p page) error {
 		request := new(Request)
 		if err := p.receive(ctx, request); err != nil {
@@ -87,14 +76,7 @@ func stream[Request, Message any](open func(context.Context, *Request) (*connect
 		}
 		defer messages.Close()
 
-		more := messages.Receive()
-		if check != nil {
-			if err := check(request, messages); err != nil {
-				return err
-			}
-		}
-
-		for ; more; more = messages.Receive() {
+		for messages.Receive() {
 			if err := p.send(ctx, messages.Msg()); err != nil {
 				return err
 			}

@@ -24,7 +24,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/kinds/features"
 )
 
 // ExecCommand returns `peer exec`.
@@ -43,7 +42,7 @@ func ExecCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 			start.Args = args[1:]
-			if err := completeExec(cmd.Context(), c, start); err != nil {
+			if err := completeExec(start); err != nil {
 				return err
 			}
 
@@ -76,7 +75,7 @@ func envFlag(cmd *cobra.Command, start *apiv1.ExecStart) {
 }
 
 // completeExec checks the user, directory and variables of a command, and adds the values of variables that have none.
-func completeExec(ctx context.Context, c *command.Parts, start *apiv1.ExecStart) error {
+func completeExec(start *apiv1.ExecStart) error {
 	if dir := start.GetWorkdir(); dir != "" && !path.IsAbs(dir) {
 		return fmt.Errorf("--workdir: %q is not an absolute path", dir)
 	}
@@ -99,17 +98,7 @@ func completeExec(ctx context.Context, c *command.Parts, start *apiv1.ExecStart)
 	if slices.ContainsFunc(texts, func(text string) bool { return !utf8.ValidString(text) }) {
 		return errors.New("the command, its variables, its user and its directory must be UTF-8; pass other bytes on the standard input, with -i")
 	}
-
-	if start.GetUser() == "" && start.GetWorkdir() == "" && len(env) == 0 {
-		return nil
-	}
-	machines, err := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
-	for _, m := range machines.GetObjects() {
-		if features.Lacks(m.GetStatus(), features.Docker) && !m.GetDeleting() { // it would run the command without them
-			return fmt.Errorf("the peer of %s is too old for --user, --workdir and --env; run `peer upgrade`", m.GetKey().GetName())
-		}
-	}
-	return err
+	return nil
 }
 
 func execArgs(cmd *cobra.Command, args []string) error {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"time"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
@@ -14,7 +13,6 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/telemetry/measure"
 )
@@ -32,7 +30,7 @@ For a site, print the last requests of all machines. Each line has the machine, 
 query, the status, the size and the duration.
 
 --since and --until select a time range, and --tail counts the last lines in it. Without a zone, --until includes the
-whole day, minute or second that it names. It does not go with -f, and fails for a machine with an older release.
+whole day, minute or second that it names. It does not go with -f.
 
 With -o json, each line is an object with the keys time (RFC 3339, in UTC), stream (stdout, stderr or access), pod,
 container, machine and line. A site's pod and container are empty. Bytes that are not UTF-8 become U+FFFD, and such
@@ -105,9 +103,6 @@ type logReader struct {
 	req    *apiv1.LogsRequest // its tail is that of the flag
 	stamps bool
 	output string // json, or empty for text
-	// podByPod says that the request has nothing that older releases lack, so that their pods can be read one by one.
-	podByPod bool
-	older    []string // the values of [logs.OlderHeader], if it made the reader go pod by pod
 }
 
 // printOne prints the output of one container, or the requests of a site.
@@ -196,20 +191,7 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 	}
 	defer lines.Close()
 
-	more := lines.Receive()
-	refused := connect.CodeOf(lines.Err()) == connect.CodePermissionDenied
-	if !refused && (req.GetAll() || req.GetGrep() != "") && rpc.LacksFields(lines, apiv1.LogsHeader) {
-		return errOldLogs
-	}
-	if older := lines.ResponseHeader().Values(logs.OlderHeader); r.podByPod && len(older) > 0 {
-		r.older = older
-		return errOldLogs
-	}
-	if err := logs.CheckUntil(req, lines); err != nil {
-		return err
-	}
-
-	for ; more; more = lines.Receive() {
+	for lines.Receive() {
 		each(lines.Msg())
 	}
 	return lines.Err()

@@ -2,7 +2,6 @@ package containers
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,12 +42,8 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	case selector.Is(client.KeyOf(r.req.GetKey())):
 		return r.printNamespace(ctx, r.req.GetKey().GetName())
 	case merged:
-		r.podByPod = len(r.req.GetLabels()) == 0 && r.req.GetGrep() == "" && r.req.GetContainer() != "*" && r.req.GetUntilMs() == 0
 		r.chooseContainer(ctx)
 		err = r.printMerged(ctx, true)
-		if r.podByPod && errors.Is(err, errOldLogs) {
-			return r.printPodByPod(ctx)
-		}
 	default:
 		err = r.printOne(ctx)
 	}

@@ -148,7 +148,7 @@ func (o *oneOff) run(ctx context.Context, c *command.Parts, app string, args []s
 		return err
 	}
 	start.Args, start.Author = args, c.Conn.Author()
-	if err := cmp.Or(completeExec(ctx, c, start), measureTerminal(c.Term, start)); err != nil {
+	if err := cmp.Or(completeExec(start), measureTerminal(c.Term, start)); err != nil {
 		return err
 	}
 

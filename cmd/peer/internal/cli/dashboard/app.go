@@ -33,7 +33,7 @@ var formLabels = map[string]string{
 }
 
 // translateApp returns the edits that create a deployment, its site, and a secret for its passwords. They fail if one of these exists.
-func translateApp(app web.App, machines []*apiv1.Object) (web.Translation, error) {
+func translateApp(app web.App) (web.Translation, error) {
 	t := web.Translation{Locate: inFormWords}
 	create := func(kind, name string, fields api.Fields) {
 		key := &apiv1.Key{Kind: kind, Namespace: cmp.Or(app.Project, api.DefaultNamespace), Name: name}
@@ -44,11 +44,7 @@ func translateApp(app web.App, machines []*apiv1.Object) (web.Translation, error
 	if err != nil {
 		return t, err
 	}
-	if knowDockerDefaults(machines) {
-		deployment[defaultsField] = api.Str(pod.DefaultsDocker)
-	} else {
-		t.Omitted = []string{defaultsField + ": a peer is too old for Docker's defaults; run `peer upgrade`"}
-	}
+	deployment[defaultsField] = api.Str(pod.DefaultsDocker)
 
 	variables, err := parseVariables(app.Variables)
 	if err != nil {

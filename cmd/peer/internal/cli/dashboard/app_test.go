@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/web"
 	"starling.dev/starling/kinds"
@@ -22,7 +21,7 @@ func TestTheFormCreatesValidObjectsAndOverwritesNone(t *testing.T) {
 		},
 	} {
 		app.Name, app.Image = "a", "nginx"
-		got, err := translateApp(app, nil)
+		got, err := translateApp(app)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -51,18 +50,8 @@ func TestTheFormRefusesWithoutQuotingValues(t *testing.T) {
 		"line 1":       {Variables: "export A=hunter2"},
 		"line 2":       {Variables: "A=b\nhunter2"},
 	} {
-		if _, err := translateApp(app, nil); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+		if _, err := translateApp(app); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", want, err)
-		}
-	}
-}
-
-func TestTheFormLeavesOutDockersDefaultsForAnOlderPeer(t *testing.T) {
-	old := &apiv1.Object{Status: api.Fields{"status.version": api.Str("0.1.0"), "status.address": api.Str("fd00::1")}}
-	for want, machines := range map[bool][]*apiv1.Object{true: nil, false: {old}} {
-		got, err := translateApp(web.App{Name: "a", Image: "a"}, machines)
-		if err != nil || api.Fields(got.Edits[0].GetFields()).Has(defaultsField) != want || (len(got.Omitted) == 0) != want {
-			t.Errorf("with %v: %v, %v, %v", machines, got.Edits, got.Omitted, err)
 		}
 	}
 }
@@ -81,7 +70,7 @@ func TestTheFormReadsVariablesAsPeopleWriteThem(t *testing.T) {
 
 		"A=ada:a-long-password@db\nPASSWORD='a-long-password'": {"${secret/a-variables:A}", "A, PASSWORD"},
 	} {
-		got, err := translateApp(web.App{Name: "a", Image: "a", Variables: text}, nil)
+		got, err := translateApp(web.App{Name: "a", Image: "a", Variables: text})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -101,7 +90,7 @@ func TestTheFormReusesOnlyASiteThatServesNothingElse(t *testing.T) {
 		"another route": {key("Site"): {"spec.to": own, "spec.routes.b.path": api.Str("/b"), "spec.routes.b.to": other}},
 		"a service":     {key("Site"): {"spec.to": own}, key("Service"): {}},
 	} {
-		got, err := translateApp(web.App{Project: "p", Name: "a", Image: "a", Port: 80, Host: "a.example.com"}, nil)
+		got, err := translateApp(web.App{Project: "p", Name: "a", Image: "a", Port: 80, Host: "a.example.com"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/cli/specs"
 	"starling.dev/starling/cmd/peer/internal/command"
@@ -49,11 +48,7 @@ func (p dashboardProgram) Translate(ctx context.Context, in web.Input, namespace
 }
 
 func (p dashboardProgram) translateForm(ctx context.Context, app web.App) (web.Translation, error) {
-	machines, err := p.c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
-	if err != nil {
-		return web.Translation{}, err
-	}
-	t, err := translateApp(app, machines.GetObjects())
+	t, err := translateApp(app)
 	if err != nil {
 		return t, err
 	}

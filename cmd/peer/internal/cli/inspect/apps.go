@@ -70,9 +70,6 @@ func projectStatus(ctx context.Context, c *command.Parts, req *apiv1.StatusReque
 		return nil, err
 	}
 
-	if req.GetApps() && len(got.GetApps()) == 0 {
-		got.Apps = appsAmong(got.GetObjects())
-	}
 	got.Problems = withoutFirstStarts(got)
 	if req.GetOmitObjects() {
 		got.Objects = nil
@@ -114,8 +111,6 @@ func appsFrame(got *apiv1.StatusResponse, project string) frame {
 		}
 
 		switch {
-		case slices.ContainsFunc(got.GetApps(), isImprovised):
-			t.Say("the peer of %s is too old to tell URLs; run `peer upgrade`", got.GetView().GetMachine())
 		case len(got.GetApps()) > 0 || output != "":
 		case project != "":
 			t.Say("there are no apps in %s", project)

@@ -47,15 +47,11 @@ func TopCommand(c *command.Parts) *cobra.Command {
 					case len(args) == 0:
 						tables = topTables(t.Style(), got, order == "memory", watch)
 					case slices.Contains(podWords, args[0]):
-						tables = t.Style().ContainerUsage(got.GetContainers(), order == "memory", withoutRates(got))
+						tables = t.Style().Top(got.GetContainers(), order == "memory")
 					default:
 						tables = t.Style().MachineUsage(got.GetMachines())
 					}
-					err := t.Show(got, output, tables)
-					if output == "" {
-						t.Note(olderNote(got))
-					}
-					return err
+					return t.Show(got, output, tables)
 				}, err
 			}
 			return liveView{ask: ask, output: output, measures: window}.show(cmd.Context(), c.Term, watch)
@@ -85,7 +81,7 @@ func topArgs(_ *cobra.Command, args []string) error {
 
 // topTables returns the tables of an answer. A live view has the longest one last, since it is cut at the screen's end.
 func topTables(style text.Style, got *apiv1.TopResponse, byMemory, live bool) string {
-	tables := []string{style.ContainerUsage(got.GetContainers(), byMemory, withoutRates(got))}
+	tables := []string{style.Top(got.GetContainers(), byMemory)}
 	if len(got.GetVolumes()) > 0 {
 		tables = append(tables, style.Volumes(got.GetVolumes()))
 	}

@@ -289,7 +289,7 @@ func located(err error, specs []specFile) error {
 		return err
 	}
 	for _, s := range specs {
-		if len(specs) == 1 || isAbout(said, s.Key) {
+		if len(specs) == 1 || said.Object == s.Key {
 			found := *said
 			found.Problems = s.Locate(said.Problems)
 			return &found
