@@ -159,9 +159,16 @@ func changeVoters(w *World) {
 	}
 }
 
-// scheduleSeeds runs a story for the seeds that FIRST and SEEDS select.
-func scheduleSeeds(t *testing.T, n uint64, spec api.Fields, story func(*runChecker)) {
-	each(number(t, "FIRST", 1), number(t, "SEEDS", n), func(seed uint64) {
+// Seeds with rare events.
+const (
+	grantedJustTooLate  = 1904 // the ticket comes after the step has stopped waiting, and before its result
+	placedAgainOnReturn = 312  // the returning machine decides before it hears of the one with the ticket
+	doublesOnOneMachine = 373  // two pods of one name ask for the ticket from one machine
+)
+
+// scheduleSeeds runs a story for the seeds that FIRST and SEEDS select, and for some rare ones.
+func scheduleSeeds(t *testing.T, n uint64, spec api.Fields, story func(*runChecker), rare ...uint64) {
+	run := func(seed uint64) {
 		c, err := newRunChecker(seed, 3+int(seed%3), 3, spec)
 		if err != nil {
 			t.Error(err)
@@ -173,7 +180,12 @@ func scheduleSeeds(t *testing.T, n uint64, spec api.Fields, story func(*runCheck
 		if v := c.w.violation; v != nil {
 			t.Errorf("seed %d: invariant %d after %v: %s", seed, v.Invariant, v.At, v.Message)
 		}
-	})
+	}
+
+	each(number(t, "FIRST", 1), number(t, "SEEDS", n), run)
+	for _, seed := range rare {
+		run(seed)
+	}
 }
 
 // Machines are cut off, peers are killed, clocks jump and voters change. The time after the faults starts.
@@ -197,7 +209,7 @@ func TestSchedules(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		due, started = due+len(c.jobs), started+c.startsAt(1)
-	})
+	}, grantedJustTooLate)
 	t.Logf("%d of %d times during the faults started", started, due)
 	if started < due*3/4 {
 		t.Fail()
@@ -224,7 +236,7 @@ func TestAPodThatIsPlacedTwiceFailsNoRun(t *testing.T) {
 		w.cutOff(m, r.Between(time.Second, 20*time.Second))
 		c.runUntil(65 * time.Second)
 		c.allSucceeded()
-	})
+	}, placedAgainOnReturn, doublesOnOneMachine)
 }
 
 // The other machines have begun or finished the runs when the machine returns with pods of the same names.

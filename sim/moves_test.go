@@ -360,6 +360,22 @@ func TestADrainStopsAPodThatReadsADirectoryOfItsRequiredMachine(t *testing.T) {
 	s.wantPodsOn(1, m1)
 }
 
+func TestAnEditMovesNoPodOffAMachineThatIsCutOff(t *testing.T) {
+	for _, fields := range []string{"onLoss: wait", "onLoss: replace, grace: 5m"} {
+		const spec = `{kind: Pod, name: app, spec: {%s, containers: {app: {image: "localhost/hello:1", resources: {cpu: %s}}}}}`
+		s := newScenario(t, 3, fmt.Sprintf(spec, fields, "10m"))
+		home := s.hosts()[0]
+		s.net.block(map[int]bool{home.index: true}, false)
+		s.runFor(20 * time.Second)
+
+		s.apply(s.other(home), fmt.Sprintf(spec, fields, "20m"))
+		s.runFor(20 * time.Second)
+		if hosts := s.hosts(); len(hosts) != 1 {
+			t.Errorf("with %s, the pod runs on %d machines, want 1", fields, len(hosts))
+		}
+	}
+}
+
 func TestATiedPodWaitsForRoomOnItsMachine(t *testing.T) {
 	for _, text := range []string{appWith(tied), waiting + appWith(tiedBoth)} {
 		s := allOnFirst(t, strings.Replace(text, "mounts:", "resources: {cpu: 500m}, mounts:", 1))

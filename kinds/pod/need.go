@@ -69,6 +69,7 @@ func (r placementRequest) machines(v lifecycle.View, need *sched.Need) []sched.M
 		machines = slices.DeleteFunc(machines, func(m sched.Machine) bool { return m.Name != only })
 	}
 
+	r.awaitGrace(machines)
 	ignoreStanding(need, machines, r.fallback())
 	requireMemoryCgroup(v, need)
 	if o, known := peek(v, r.Key); known {
@@ -81,6 +82,14 @@ func (r placementRequest) machines(v lifecycle.View, need *sched.Need) []sched.M
 		avoidOldPeers(v, o.Fields, machines)
 	}
 	return machines
+}
+
+// awaitGrace keeps a pod on a machine that only seems silent from here. Its grace and the voters decide when it leaves.
+func (r placementRequest) awaitGrace(machines []sched.Machine) {
+	i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == r.Previous })
+	if i >= 0 && r.Standing == StandingGood && machines[i].Standing == seemsSilent {
+		machines[i].Standing = "ready"
+	}
 }
 
 // ignoreStanding lets a pod run on the machine that has its volumes, even if that is drained or seems silent.
@@ -134,10 +143,13 @@ func machineLabels(machine *lifecycle.Object) map[string]string {
 	return maps.Collect(fields.MachineSpec(machine.Fields).Labels().All())
 }
 
+// seemsSilent is the standing of a machine that this one does not hear.
+const seemsSilent = "is silent"
+
 func standingOf(v lifecycle.View, o *lifecycle.Object) string {
 	switch {
 	case !v.Member(o.Key.Name).Alive:
-		return "is silent"
+		return seemsSilent
 	case fields.MachineLifecycle(o.Fields).Target() == api.TargetDrained:
 		return "is drained"
 	}

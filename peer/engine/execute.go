@@ -24,6 +24,7 @@ type action struct {
 	first    bool // the step had no result
 	leaving  bool // see [Leaving]
 	again    bool // it may have missed a change
+	granted  bool // its object has got a lease meanwhile, perhaps just after it stopped waiting
 	reads    [32]byte
 	inputs   lifecycle.Inputs
 	started  time.Time
@@ -208,6 +209,9 @@ func (e *runner) finish(a *action, d ActionDone) {
 		}
 	}
 	reg := e.recorder.outcome(a.t, a.step, a.reads, d.Outputs, d.Err)
+	if try := a.t.tries[a.step.Name]; try != nil && a.granted {
+		try.woken = true
+	}
 	reg.Started = a.started.UnixMilli()
 	e.recorder.write(a.t, a.step, reg)
 }

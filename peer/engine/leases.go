@@ -97,6 +97,9 @@ func (e *Engine) Granted(ref crdt.Ref, unknown bool) {
 	for _, try := range t.tries {
 		try.woken, try.next = true, e.turn.Now
 	}
+	for _, a := range t.running {
+		a.granted = true
+	}
 	if unknown {
 		delete(t.adopted, volume.StepHold)
 	}

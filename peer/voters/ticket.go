@@ -97,6 +97,11 @@ func (l *Leases) Ticket(id string, pod crdt.Ref, name string, nonce uint64) {
 
 func (l *Leases) askTicket(s *lease) {
 	t, v := s.ticket, l.voting
+	if v.attempts[t.key] != nil { // a double of the pod is asking from this machine, and a register has one round at a time
+		s.busy, s.next = false, v.clock.Boot+leastWait
+		return
+	}
+
 	if t.epoch == 0 {
 		t.epoch, t.asked = v.set.Epoch, v.clock.Boot
 	}
