@@ -361,17 +361,27 @@ func TestADrainStopsAPodThatReadsADirectoryOfItsRequiredMachine(t *testing.T) {
 }
 
 func TestAnEditMovesNoPodOffAMachineThatIsCutOff(t *testing.T) {
+	const spec = `{kind: Pod, name: app, spec: {%s, containers: {app: {image: "localhost/hello:1"}}}}`
 	for _, fields := range []string{"onLoss: wait", "onLoss: replace, grace: 5m"} {
-		const spec = `{kind: Pod, name: app, spec: {%s, containers: {app: {image: "localhost/hello:1", resources: {cpu: %s}}}}}`
-		s := newScenario(t, 3, fmt.Sprintf(spec, fields, "10m"))
-		home := s.hosts()[0]
-		s.net.block(map[int]bool{home.index: true}, false)
-		s.runFor(20 * time.Second)
+		for path, value := range map[string]string{"spec.containers.app.resources.cpu": api.CPU(20), "spec.require.disk": `"ssd"`} {
+			s := newScenario(t, 3, fmt.Sprintf(spec, fields))
+			home := s.hosts()[0]
+			other := s.other(home)
+			mend := s.net.block(map[int]bool{home.index: true}, false)
+			s.runFor(20 * time.Second)
 
-		s.apply(s.other(home), fmt.Sprintf(spec, fields, "20m"))
-		s.runFor(20 * time.Second)
-		if hosts := s.hosts(); len(hosts) != 1 {
-			t.Errorf("with %s, the pod runs on %d machines, want 1", fields, len(hosts))
+			s.write(other, patchOf(machineKey(other.name), "spec.labels.disk", `"ssd"`))
+			s.write(other, patchOf(api.Key{Kind: "Pod", Namespace: api.DefaultNamespace, Name: "app"}, path, value))
+			s.runFor(20 * time.Second)
+			if hosts := s.hosts(); len(hosts) != 1 {
+				t.Errorf("with %s and a new %s, the pod runs on %d machines, want 1", fields, path, len(hosts))
+			}
+
+			mend()
+			s.runFor(time.Minute)
+			if hosts := s.hosts(); len(hosts) != 1 || (hosts[0] == other) != (path == "spec.require.disk") {
+				t.Errorf("with %s and a new %s, the pod is not on the one machine that fits after the partition", fields, path)
+			}
 		}
 	}
 }

@@ -51,8 +51,7 @@ type Merge struct {
 }
 
 // Run sends the lines until all machines have ended, or, if the query follows, until the context ends. A machine that fails gets a
-// notice. If it has selected pods, a stream that doesn't follow ends with the code MachineUnreachable, or Invalid if only
-// older releases are at fault.
+// notice. If it has selected pods, a stream that doesn't follow ends with the code MachineUnreachable.
 func (m *Merge) Run(ctx context.Context) error {
 	defer m.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)

@@ -69,7 +69,9 @@ func (r placementRequest) machines(v lifecycle.View, need *sched.Need) []sched.M
 		machines = slices.DeleteFunc(machines, func(m sched.Machine) bool { return m.Name != only })
 	}
 
-	r.awaitGrace(machines)
+	if i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == r.Previous }); i >= 0 && r.awaitsGrace(v) {
+		machines[i].Standing = "ready"
+	}
 	ignoreStanding(need, machines, r.fallback())
 	requireMemoryCgroup(v, need)
 	if o, known := peek(v, r.Key); known {
@@ -84,12 +86,9 @@ func (r placementRequest) machines(v lifecycle.View, need *sched.Need) []sched.M
 	return machines
 }
 
-// awaitGrace keeps a pod on a machine that only seems silent from here. Its grace and the voters decide when it leaves.
-func (r placementRequest) awaitGrace(machines []sched.Machine) {
-	i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == r.Previous })
-	if i >= 0 && r.Standing == StandingGood && machines[i].Standing == seemsSilent {
-		machines[i].Standing = "ready"
-	}
+// awaitsGrace reports whether the pod's machine only seems silent from here. The pod's grace and the voters decide when it leaves.
+func (r placementRequest) awaitsGrace(v lifecycle.View) bool {
+	return r.Previous != "" && r.Standing == StandingGood && !v.Member(r.Previous).Alive
 }
 
 // ignoreStanding lets a pod run on the machine that has its volumes, even if that is drained or seems silent.
@@ -143,13 +142,10 @@ func machineLabels(machine *lifecycle.Object) map[string]string {
 	return maps.Collect(fields.MachineSpec(machine.Fields).Labels().All())
 }
 
-// seemsSilent is the standing of a machine that this one does not hear.
-const seemsSilent = "is silent"
-
 func standingOf(v lifecycle.View, o *lifecycle.Object) string {
 	switch {
 	case !v.Member(o.Key.Name).Alive:
-		return seemsSilent
+		return "is silent"
 	case fields.MachineLifecycle(o.Fields).Target() == api.TargetDrained:
 		return "is drained"
 	}

@@ -160,6 +160,10 @@ func (r placementRequest) place(v lifecycle.View) (scheduleOutputs, *lifecycle.E
 	if known && r.Prefer != "" && p.Machine != r.Prefer && slices.Contains(standIns(o, v.Cluster()), r.Prefer) {
 		return stay, waitError(api.NoMachineFits, "an additional pod of its deployment has to leave "+r.Prefer+" first")
 	}
+	isChosen := p.Machine == r.Previous || p.Machine == r.Prefer || p.Machine == need.Data
+	if p.Machine != "" && !isChosen && r.awaitsGrace(v) {
+		return stay, waitError(api.NoMachineFits, "it no longer fits "+r.Previous+", which is silent and may still run it")
+	}
 	if p.Machine != "" {
 		return on(p.Machine), nil
 	}

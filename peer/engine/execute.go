@@ -210,7 +210,7 @@ func (e *runner) finish(a *action, d ActionDone) {
 	}
 	reg := e.recorder.outcome(a.t, a.step, a.reads, d.Outputs, d.Err)
 	if try := a.t.tries[a.step.Name]; try != nil && a.granted {
-		try.woken = true
+		try.woken, try.next = true, e.turn.Now
 	}
 	reg.Started = a.started.UnixMilli()
 	e.recorder.write(a.t, a.step, reg)

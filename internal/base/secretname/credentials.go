@@ -29,11 +29,12 @@ var (
 	// flag matches an option in the middle of a command. Its value is more than a word, which might be prose.
 	flag = lazy.Regexp(`(?:^|\s)--([A-Za-z][\w-]*)[ \t]+(?:"([^"\n]*)"|'([^'\n]*)'|(\w[^\s;"']*[\d~_][^\s;"']*))`)
 	// shortFlag matches the password that a common client takes after one letter.
-	// After -h, -u or gosu, the client's name is that of a host or a user.
-	shortFlag = lazy.Regexp(`(?:^\s*|[\n;&|("'/]\s*|(?:^|\s)(?:--?|-[^\shu-]|-[^\s-]\S+|(?:[^\s-]\S*)?[^u\s-])\s+)` +
+	shortFlag = lazy.Regexp(`(?:^|[\s;&|("'/])` +
 		`(?:(?:redis|valkey|keydb)-cli\b[^\n;|&]*?\s-a\s+|(?:mysql|mariadb)[\w-]*\s(?:[^\n;|&]*?\s)?-p|` +
 		`(?:mongo(?:sh|dump|restore)?\s(?:[^\n;|&]*?\s)?|sshpass\s+)-p\s+|mosquitto_\w+[^\n;|&]*?\s-P\s+|` +
 		`curl\b[^\n;|&]*?\s(?:-u|--user)\s+["']?[^\s:]*:)["']?([^\s"'$;-][^\s"';]*)`)
+	// namesake matches a host or a user that is named like such a client.
+	namesake = lazy.Regexp(`(?:^|\s)(?:-[huU]|--?(?:host|user)|\S*su)\s+(?:mysql|mariadb|mongo)\s`)
 	// element matches a setting in XML, whose name is that of the element or that in an attribute.
 	element = lazy.Regexp(`<(?:[\w:.-]+\s+(?:key|name)=["']([\w:.-]+)["']|([\w:.-]+))` +
 		`(?:\s+value=["']([^"'\n]+)["']|(?:\s[^<>]*)?>\s*(?:<!\[CDATA\[(.+?)\]\]>|([^<>\n]*[^<>\s]))\s*</)`)
@@ -86,7 +87,7 @@ func Credentials(name, value string) []string {
 	found := slices.Concat(inAddresses(value, says == webhook), inSettings(value), inElements(value))
 	for _, f := range forms {
 		if containsAny(value, f.cues) {
-			found = append(found, groups(f.pattern(), value)...)
+			found = append(found, groups(f.pattern(), namesake().ReplaceAllString(value, " "))...)
 		}
 	}
 	if isWhole(says, value) {
