@@ -130,6 +130,7 @@ func (e *reconciler) setGone(t *tracked, gone bool) {
 	e.table.lists[t.ref.Kind] = nil
 	e.table.feed.changed(t)
 	e.propagator.indexTerms(t)
+	e.router.reroute(t) // while it was gone, it did not follow its machine
 	if _, moved := e.router.moved[t.ref]; moved || t.kind.Table.IsMachine {
 		e.table.upToDate = nil
 		e.router.routesChanged()

@@ -56,9 +56,7 @@ func (e *propagator) Changed(ref crdt.Ref) {
 		e.catalog.stale = true                              // an object of a deleted Kind: a partition hid it
 		e.table.mark(crdt.Ref(custom.KindObject(ref.Kind))) // which is no longer gone
 	}
-	if is := e.router.routed(t); e.router.moved[ref] != is {
-		e.router.reroute(t, is)
-	}
+	e.router.reroute(t)
 }
 
 // specOrInventoryChanged reports whether the spec or the inventory of a machine has changed.
@@ -141,6 +139,7 @@ func (e *propagator) ClusterChanged() {
 			continue
 		}
 		e.refresh(t)
+		e.router.reroute(t)
 		e.table.mark(t.ref)
 	}
 	e.agenda.sortQueue()

@@ -58,7 +58,12 @@ func (e *router) routed(t *tracked) [4]string {
 
 // reroute updates the routes after a change of a pod or a machine. A change of a machine may affect
 // the routes of the pods that it has connected: its own, and those that are moving.
-func (e *router) reroute(t *tracked, now [4]string) {
+func (e *router) reroute(t *tracked) {
+	now := e.routed(t)
+	if e.moved[t.ref] == now {
+		return
+	}
+
 	if t.kind.Table.IsMachine {
 		e.reroutePods(e.table.placed[t.ref.Name])
 		for _, moving := range e.table.vacating { // the order has no effect
