@@ -127,7 +127,8 @@ func (c *cluster) build(ctx context.Context) error {
 
 // compile builds the program with a version.
 func compile(ctx context.Context, file, version string) error {
-	build := exec.CommandContext(ctx, "go", "build", "-ldflags", "-s -w -X main.version="+version, "-o", file, "../cmd/peer")
+	flags := "-s -w -X main.version=" + version
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", file, "../cmd/peer")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if printed, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("build the program: %w\n%s", err, printed)
