@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/client"
-	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/remote/sshtest"
 )
 
@@ -37,7 +37,7 @@ func TestHostBehindNATJoinsAtTheAddressesOfSSH(t *testing.T) {
 	scripts := map[string]string{
 		"ssh":  `case "$*" in -G*front) echo hostname 203.0.113.1;; -G*) echo hostname 203.0.113.2;; *) exec ` + ssh + ` "$@";; esac`,
 		"id":   "echo 0",
-		"peer": `echo "$(cat) $*" >>$DIR/joins; case "$*" in *--wait*) ;; *) echo "` + join.ErrNoPeer.Error() + `" >&2; exit 1;; esac`,
+		"peer": `echo "$(cat) $*" >>$DIR/joins; case "$*" in *--wait*) ;; *) echo "code: ` + api.MachineUnreachable + `"; exit 1;; esac`,
 	}
 	for name, script := range scripts {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
