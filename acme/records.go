@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/acme/internal/records"
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -25,8 +24,8 @@ type Zones struct {
 	Majority func(context.Context) error
 }
 
-// KeepRecords implements [stephost.RecordKeeper].
-func (z Zones) KeepRecords(ctx context.Context, want stephost.Records) (kept stephost.KeptRecords, failure error) {
+// KeepRecords implements [host.RecordKeeper].
+func (z Zones) KeepRecords(ctx context.Context, want host.Records) (kept host.KeptRecords, failure error) {
 	provider, err := z.provider(ctx, want)
 	if err != nil {
 		return kept, err
@@ -36,7 +35,7 @@ func (z Zones) KeepRecords(ctx context.Context, want stephost.Records) (kept ste
 		return kept, err
 	}
 
-	kept.Hosts, kept.At = map[string]stephost.HostRecords{}, time.Now()
+	kept.Hosts, kept.At = map[string]host.HostRecords{}, time.Now()
 	goal := records.Goal{Addresses: want.Addresses, Adopt: want.Adopt, TTL: want.TTL}
 	for _, name := range want.Hosts {
 		state, longest, err := records.Keep(ctx, provider, name, goal, z.Majority)
@@ -56,15 +55,15 @@ func (z Zones) KeepRecords(ctx context.Context, want stephost.Records) (kept ste
 	return kept, failure
 }
 
-func hostRecords(s records.State, g records.Goal) stephost.HostRecords {
-	found := stephost.HostRecords{Foreign: s.Foreign(g), Alias: s.Alias}
+func hostRecords(s records.State, g records.Goal) host.HostRecords {
+	found := host.HostRecords{Foreign: s.Foreign(g), Alias: s.Alias}
 	for _, r := range s.Records {
 		found.Addresses = append(found.Addresses, r.Address)
 	}
 	return found
 }
 
-func (z Zones) provider(ctx context.Context, want stephost.Records) (records.Provider, error) {
+func (z Zones) provider(ctx context.Context, want host.Records) (records.Provider, error) {
 	r := valueReader{secrets: z.Secrets, secret: want.Secret, user: "spec.dns"}
 	login := r.dnsLogin(ctx, want.Provider)
 	if r.err != nil {

@@ -12,7 +12,6 @@ type Catalog struct {
 	schemas map[string]*schema
 	loops   map[string]bool   // the loops that own a step of a built-in kind
 	hints   map[string]string // what to use instead of kinds of other systems, by name
-	legacy  Legacy
 }
 
 // NewCatalog returns a catalog of built-in kinds. The hints say what to use instead of kinds that
@@ -32,7 +31,7 @@ func (c *Catalog) HasLoop(name string) bool { return c.loops[name] }
 
 // With returns the catalog with more kinds. A kind replaces an older one of the same name.
 func (c *Catalog) With(more ...Table) *Catalog {
-	all := &Catalog{schemas: make(map[string]*schema, len(c.kinds)+len(more)), loops: c.loops, hints: c.hints, legacy: c.legacy}
+	all := &Catalog{schemas: make(map[string]*schema, len(c.kinds)+len(more)), loops: c.loops, hints: c.hints}
 	for _, k := range c.kinds {
 		if !slices.ContainsFunc(more, func(m Table) bool { return m.Name == k.Name }) {
 			all.kinds = append(all.kinds, k)
@@ -126,9 +125,6 @@ func (c *Catalog) ParseKey(s string) (Key, error) {
 	}
 	kind, ok := c.KindByName(parts[0])
 	if !ok {
-		kind, ok = c.successor(parts[0])
-	}
-	if !ok {
 		return Key{}, fmt.Errorf("%q: %s", s, c.Unknown(parts[0]))
 	}
 	key := Key{Kind: kind.Name, Name: parts[len(parts)-1]}
@@ -202,8 +198,7 @@ func (c *Catalog) Counterpart(word string) (k Table, ok bool, instead string) {
 			}
 		}
 		if instead := c.hints[w]; instead != "" {
-			k, ok = c.successor(w)
-			return k, ok, instead
+			return Table{}, false, instead
 		}
 	}
 	return Table{}, false, ""

@@ -28,7 +28,6 @@ type document struct {
 	expanded int  // bytes of the paths and values read so far, with those of an alias each time
 
 	characters [][]rune // of each line; nil until characterAt needs them
-	translated []string // notes on the fields of an earlier release
 }
 
 // maxDepth limits how deep maps and lists may be nested. No table comes near it.

@@ -57,7 +57,7 @@ func (d *document) meta(c *Catalog) (key Key, note string, ok bool) {
 	if values["kind"] == "" {
 		return key, "", false
 	}
-	kind, known := c.KindByName(d.translate(c, values["kind"], values["name"]))
+	kind, known := c.KindByName(values["kind"])
 	if !known {
 		d.add(Problem{Path: "kind", Message: c.Unknown(values["kind"])})
 		return key, "", false

@@ -167,11 +167,6 @@ func (p *Project) linkProjects(ctx context.Context, c Cluster) error {
 		}
 		return nil
 	}
-	if behind, err := machineWithout(ctx, c, features.Guest); err != nil || behind != "" {
-		p.Omitted = append(p.Omitted, fmt.Sprintf("networks: the peer of %s is too old for the names of other projects; "+
-			"write SERVICE.PROJECT, or upgrade it, and apply again", behind))
-		return err
-	}
 
 	slices.SortFunc(others, func(a, b link) int { return cmp.Compare(a.String(), b.String()) })
 	others = slices.Compact(others)

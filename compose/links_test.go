@@ -169,15 +169,6 @@ func TestAnApplyLinksOnlyProjectsThatItsAuthorMayChange(t *testing.T) {
 	tenant.apply(t, "wiki", externalNetwork, "db")
 }
 
-func TestAProjectAppliesWithoutLinksBesideAnOlderPeer(t *testing.T) {
-	h := homelab{objects: map[api.Key]api.Fields{}}
-	h.apply(t, "db", externalNetwork, "")
-	h.objects[api.Key{Kind: "Machine", Name: "old"}] = api.Fields{"status.version": api.Str("0.3.0")}
-	if p := h.apply(t, "wiki", externalNetwork, ""); !strings.Contains(strings.Join(p.Omitted, "\n"), "SERVICE.PROJECT") {
-		t.Errorf("left out are %q, want the names of other projects", p.Omitted)
-	}
-}
-
 func TestALinkIsForOneNetwork(t *testing.T) {
 	h := homelab{objects: map[api.Key]api.Fields{}}
 	p := h.applyFile(t, "", `{name: tenant, networks: {proxy: {external: true}, other: {external: true}},

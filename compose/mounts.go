@@ -296,9 +296,6 @@ func (s *service) own(field string, use types.FileReferenceConfig, f *files) {
 	if use.Mode != nil {
 		a.Mode = fs.FileMode(*use.Mode).Perm()
 	}
-	if use.Mode != nil && a.Mode&0o004 == 0 {
-		s.restrict(field)
-	}
 
 	uid, badUser := strconv.ParseUint(cmp.Or(use.UID, strconv.Itoa(a.UID)), 10, 31)
 	gid, badGroup := strconv.ParseUint(cmp.Or(use.GID, strconv.Itoa(a.GID)), 10, 31)

@@ -94,8 +94,6 @@ type Project struct {
 	// hasOnLoss has the workloads whose services choose their own onLoss.
 	hasOnLoss map[api.Key]bool
 	workers   map[api.Key]worker
-	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
-	restrictions []string
 }
 
 var (

@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/features"
 )
 
 // labelled returns the service a with a router for a.test, and further labels below traefik.http.
@@ -96,7 +95,6 @@ func (l byKind) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse,
 func TestAnOptionalRouteFailsNoApply(t *testing.T) {
 	for want, c := range map[string]Cluster{
 		"site/p/own exists already": byKind{{Kind: "Site", Namespace: "p", Name: "own"}: {"spec.hosts": `["a.test"]`}},
-		"the peer of m1 is too old": oneMachine{"status.version": `"1"`, features.Field: api.Int(features.Maintenance)},
 	} {
 		p := converts(t, behind("ratelimit.average=5"), nil)
 		if _, err := p.Track(t.Context(), c, false); err != nil || p.Objects[siteKey("p", "a.test")] != nil {
@@ -109,22 +107,6 @@ func TestAnOptionalRouteFailsNoApply(t *testing.T) {
 // withSite returns a cluster in which the project has applied the site for a.test.
 func withSite(f api.Fields) byKind {
 	return byKind{siteKey("p", "a.test"): f, config.Key("p", inventory): {inventoryField: `"Site/a-test"`}}
-}
-
-func TestAnOlderPeerGetsTheSiteOfItsOwnRelease(t *testing.T) {
-	for _, c := range []byKind{{}, withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"})} {
-		c[api.Key{Kind: "Machine", Name: "m1"}] = api.Fields{"status.version": `"1"`, features.Field: api.Int(features.Hosting - 1)}
-		p := converts(t, labelled()+`, b: {image: a, expose: [80], labels: [
-  'traefik.http.routers.b.rule=Host("a.test") && PathPrefix("/ui")', traefik.http.routers.b.middlewares=m,
-  'traefik.http.middlewares.m.redirectregex.regex=/ui$$', traefik.http.middlewares.m.redirectregex.replacement=/ui/]}`, nil)
-
-		gone, err := p.Track(t.Context(), c, false)
-		f := p.Objects[siteKey("p", "a.test")]
-		if err != nil || len(gone)+len(f.Keys("spec.redirects")) > 0 || servedTo(p, "a.test", "/") != "a" || servedTo(p, "a.test", "/ui/") != "" {
-			t.Errorf("the site is %v; deleted: %v; %v", f, gone, err)
-		}
-		leavesOut(t, p, "the peer of m1 is too old")
-	}
 }
 
 func TestAnOptionalRouteTakesNoHostFromAWrittenSite(t *testing.T) {

@@ -176,7 +176,6 @@ func (s *service) isolation() {
 	accept(&in.Ipc, "private", "shareable") // the service that shares it gets the report
 	if accept(&in.Ipc, "none") {
 		s.tmpfs("/dev/shm", 0, "ro")
-		s.restrict("ipc")
 	}
 	accept(&in.Cgroup, "private")
 	accept(&in.UserNSMode, "host")

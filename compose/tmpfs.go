@@ -24,11 +24,6 @@ func (s *service) tmpfs(target string, size types.UnitBytes, options ...string) 
 	s.set(at+"options", api.List(unique(options)...))
 }
 
-// restricts reports whether an option allows less than a tmpfs without options does.
-func restricts(option string) bool {
-	return option == "ro" || option == "noexec" || (strings.HasPrefix(option, "mode=") && !strings.HasSuffix(option, "1777"))
-}
-
 // mountTmpfs converts an entry of tmpfs.
 func (s *service) mountTmpfs(text string) {
 	target, all, _ := strings.Cut(text, ":")
@@ -47,9 +42,6 @@ func (s *service) mountTmpfs(text string) {
 		}
 	}
 
-	if slices.ContainsFunc(options, restricts) {
-		s.restrict("tmpfs")
-	}
 	s.tmpfs(target, size, options...)
 }
 
@@ -65,9 +57,6 @@ func (s *service) mountTmpfsVolume(v types.ServiceVolumeConfig) {
 		options = append(options, "ro")
 	}
 
-	if slices.ContainsFunc(options, restricts) {
-		s.restrict("volumes")
-	}
 	s.tmpfs(v.Target, take(&settings.Size), options...)
 	s.rest("volumes.tmpfs", settings)
 }

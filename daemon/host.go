@@ -14,9 +14,6 @@ import (
 	"starling.dev/starling/daemon/internal/tunnels"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/auth/keyproof"
-	"starling.dev/starling/internal/machine/stephost"
-	"starling.dev/starling/kinds/alert"
-	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/oci"
 )
 
@@ -45,8 +42,8 @@ func (d *Daemon) buildHost(context.Context) error {
 			KeepPort: d.home.SetTunnelPort,
 		},
 
-		Refresher: d.runtime.Images(), ContainerRecords: d.runtime.Containers(), Syncer: d.syncStore,
-		Sender: d.alerts, runtime: d.runtime, volumes: d.syncStore, shares: d.shares, data: d.data,
+		ContainerRecords: d.runtime.Containers(), Syncer: d.syncStore,
+		AlertSender: d.alerts, runtime: d.runtime, volumes: d.syncStore, shares: d.shares, data: d.data,
 		facts: d.facts, leases: d.leases, programs: d.programs, sleeper: d.sleeper, pods: &d.pods,
 	}
 	return nil
@@ -56,11 +53,10 @@ func (d *Daemon) buildHost(context.Context) error {
 type machineHost struct {
 	deliveries
 	host.Certifier
-	host.Refresher
 	host.Syncer
-	stephost.ContainerRecords
-	stephost.RecordKeeper
-	alert.Sender
+	host.ContainerRecords
+	host.RecordKeeper
+	host.AlertSender
 	runtime  *oci.Runtime
 	network  host.Network
 	volumes  host.Volumes
@@ -74,13 +70,7 @@ type machineHost struct {
 	pods     *placed.Pods
 }
 
-var (
-	_ stephost.Host      = (*machineHost)(nil)
-	_ machine.ImageGiver = (*machineHost)(nil)
-)
-
-// Has implements stephost.Host. A part that this machine can't support says why in its own errors.
-func (*machineHost) Has(stephost.Part) bool { return true }
+var _ host.Host = (*machineHost)(nil)
 
 func (h *machineHost) Images() host.Images          { return h.runtime.Images() }
 func (h *machineHost) Containers() host.Containers  { return h.runtime.Containers() }
@@ -93,7 +83,7 @@ func (h *machineHost) Tunnels() host.Tunnels        { return h.tunnels }
 func (h *machineHost) CustomLoops() host.LoopCaller { return h.programs }
 func (h *machineHost) Data() host.Data              { return h.data }
 
-// TransferImages implements machine.ImageGiver.
+// TransferImages implements host.ImageGiver.
 func (h *machineHost) TransferImages(ctx context.Context, machines []string) error {
 	needed, err := h.pods.NeededImages(ctx)
 	if err != nil {
@@ -120,7 +110,7 @@ func (h *machineHost) Declared(ctx context.Context, id string) (host.Declared, e
 	return h.runtime.Declared(ctx, id)
 }
 
-// WakeDependencies implements stephost.Waker.
+// WakeDependencies implements host.Waker.
 func (h *machineHost) WakeDependencies(ctx context.Context, pod api.Key) {
 	h.sleeper.WakeDependencies(ctx, pod)
 }

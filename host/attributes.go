@@ -13,8 +13,8 @@ type Attributes struct {
 	Link     string `json:",omitempty"` // the target of a symbolic link
 }
 
-// ImageVolumes is the part of [Containers] that keeps the directories for the VOLUMEs of a pod's images. They outlive
-// [Containers.Remove], so that a pod that was stopped finds them again. It is optional.
+// ImageVolumes keeps the directories for the VOLUMEs of a pod's images. They outlive
+// [Containers.Remove], so that a pod that was stopped finds them again.
 type ImageVolumes interface {
 	// HasImageVolumes reports whether a pod has any.
 	HasImageVolumes(podID string) bool

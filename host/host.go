@@ -10,16 +10,6 @@ import (
 	"starling.dev/starling/netstack"
 )
 
-// Host is the machine that acting steps work on. All methods may be called concurrently for
-// different pods.
-type Host interface {
-	Images() Images
-	Containers() Containers
-	Network() Network
-	Volumes() Volumes
-	Facts() Facts
-}
-
 // Images makes images available on the machine.
 type Images interface {
 	// Ensure makes the image present and unpacked, and returns its manifest digest ("sha256:…").
@@ -27,13 +17,8 @@ type Images interface {
 	// idempotent. If it fails, it returns a *lifecycle.Error with the code ImageNotFound,
 	// RegistryUnreachable, RegistryUntrusted, RateLimited, ImagePlatform or Unauthorized.
 	Ensure(ctx context.Context, ref string) (digest string, err error)
-	// Renew is like Ensure, but first resolves the reference again, also in its registry.
-	Renew(ctx context.Context, ref string) (digest string, err error)
-}
-
-// Refresher is the part of [Images] that says when Renew falls back to the machine's image. It is optional.
-type Refresher interface {
-	// Refresh is like Renew. If the registry fails and the machine has the image, stale describes that failure.
+	// Refresh is like Ensure, but first resolves the reference again, also in its registry. If the registry fails and the
+	// machine has the image, stale describes that failure.
 	Refresh(ctx context.Context, ref string) (digest, stale string, err error)
 }
 
@@ -50,8 +35,8 @@ type Containers interface {
 	Remove(ctx context.Context, podID string) error
 }
 
-// ImageNotes is the part of [Containers] that remembers the last resolved tag of each container, outside of the replicated
-// state, until the pod is removed. It is optional.
+// ImageNotes remembers the last resolved tag of each container, outside of the replicated
+// state, until the pod is removed.
 type ImageNotes interface {
 	// NoteImage notes the digest that a resolution has given. A failure only loses the note.
 	NoteImage(podID, container, resolution, digest string)
@@ -59,7 +44,7 @@ type ImageNotes interface {
 	NotedImage(podID, container, resolution string) (digest string)
 }
 
-// Lookup is the part of [Containers] that finds existing containers. It is optional.
+// Lookup finds existing containers.
 type Lookup interface {
 	// HasContainer reports whether the machine has a container of a pod, running or not. It is false if that is unknown.
 	HasContainer(ctx context.Context, podID, container string) bool
@@ -331,21 +316,7 @@ type MachineFacts struct {
 	Shutdown       Shutdown
 }
 
-// Do converts a step's action that takes a [Host] into one for the engine, which does not know the
-// type of its host.
-func Do(do func(context.Context, Host, lifecycle.Inputs) (lifecycle.Outputs, error)) func(context.Context, lifecycle.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
-	return func(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-		return do(ctx, h.(Host), in)
-	}
-}
-
-// Undo is like [Do], for a step's undo.
-func Undo(do func(context.Context, Host, lifecycle.Inputs) error) func(context.Context, lifecycle.Host, lifecycle.Inputs) error {
-	return func(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) error { return do(ctx, h.(Host), in) }
-}
-
-// LoopCaller calls the custom loops that are attached to this peer. A [Host] that supports them has
-// the method CustomLoops.
+// LoopCaller calls the custom loops that are attached to this peer.
 type LoopCaller interface {
 	// Call makes the loop run or undo a step, and returns the outputs. It ends with ctx. It returns
 	// a *lifecycle.Error with code LoopDetached if the loop is not attached.
@@ -363,9 +334,6 @@ type LoopCall struct {
 func Detached(loop, machine string) string {
 	return fmt.Sprintf("custom loop %s is not attached on %s; start its program there", loop, machine)
 }
-
-// Tunneler is a host that supports a WireGuard device.
-type Tunneler interface{ Tunnels() Tunnels }
 
 // Tunnels is the machine's WireGuard device.
 type Tunnels interface {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Inspector is the part of a [Host] that knows more about containers than their status. It is optional.
+// Inspector is the part of a [Host] that knows more about containers than their status.
 type Inspector interface {
 	// Passes reports whether one run of a container is known to pass its startup and readiness probes.
 	Passes(ctx context.Context, podID, container, generation string) bool

@@ -9,9 +9,6 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// Leaser is a host that can run pods that need a lease.
-type Leaser interface{ Leases() Leases }
-
 // Leases stores the leases that the core reports, and stops containers whose lease has ended, even
 // if this program is dead.
 type Leases interface {

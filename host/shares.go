@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// Sharer is a [Host] that mounts directories of file servers.
-type Sharer interface{ Shares() Shares }
-
 // Shares mounts directories of file servers for pods. Its methods are idempotent, and return in time even if a server is down.
 type Shares interface {
 	// Mount mounts a share unless it is mounted.

@@ -2,7 +2,7 @@ package host
 
 import "context"
 
-// Syncer is the part of [Volumes] that keeps synchronous copies. It is optional.
+// Syncer keeps synchronous copies.
 type Syncer interface {
 	// Sync gives the first of some machines the copy of a volume, unless one of them has it. Without machines, a working copy stays.
 	// It does not wait until the copy has caught up. The state is valid beside an error, and zero if it is unknown.

@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/job"
-	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/namespace"
@@ -55,7 +54,7 @@ func NewCatalog() *api.Catalog {
 	for _, k := range All() {
 		tables = append(tables, k.WithSteps())
 	}
-	return api.NewCatalog(missing, tables...).WithLegacy(legacy.Specs())
+	return api.NewCatalog(missing, tables...)
 }
 
 // missing says what to use instead of kinds that only other systems have.

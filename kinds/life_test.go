@@ -11,7 +11,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/kindtest"
-	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -28,9 +27,6 @@ type life struct {
 
 func newLife(tb testing.TB, kind string, fields api.Fields) *life {
 	l := &life{tb: tb, cluster: kindtest.NewCluster(), host: kindtest.NewHost()}
-	l.cluster.RoutesTo = func(except string) api.Fields {
-		return machine.RoutesBut(machine.RoutesOf(l.cluster, l.cluster.Objects("Pod")), except)
-	}
 	l.o = &lifecycle.Object{Key: api.Key{Kind: kind, Namespace: "default", Name: "web"}, ID: "id", Rev: 1, Results: map[string]lifecycle.Result{}}
 	if kind == "Machine" {
 		l.o.Key = api.Key{Kind: kind, Name: "a"}

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"iter"
 	"time"
 
 	"starling.dev/starling/api"
@@ -25,30 +26,29 @@ type Cluster interface {
 	Done(o *Object, step string) bool
 	// Children returns the states of the children that a loop made for an object, sorted by key.
 	Children(parent *Object, loop string) []ChildState
-	// Routes returns the routes to all machines except one. The fields must not be modified.
-	Routes(except string) api.Fields
 	// Ask asks the voters now whether a machine is silent.
 	Ask(machine string)
 	// WakeAt schedules another evaluation of the object.
 	WakeAt(t time.Time)
+	// Kin returns the objects of all kinds in a namespace that have this [Kind.Kin], sorted by key. It returns nil if there are
+	// so many that chance spreads them. Shortly after a start it may miss objects of other machines.
+	Kin(namespace, kin string) []*Object
+	// Peek is like Object, but records no read. A step that followed its own object would wake itself by each result.
+	Peek(key api.Key) (*Object, bool)
+	// UpToDate reports whether no machine is below the latest level of features. It saves reading all machines.
+	UpToDate() bool
 }
 
-// Holders is the part of a [Cluster] that finds objects by the value of [Kind.Unique]. It is optional.
-type Holders interface {
-	// Holding returns the objects with a value, sorted by key. Each of them is evaluated again when the list changes.
+// Finder finds objects of a [View] without decoding all of a kind.
+type Finder interface {
+	// Find yields the objects of [View.Objects] whose outline is wanted. Prefer it for pods: a peer keeps few of them decoded,
+	// and Find decodes only those that it yields. It calls wanted in no particular order.
+	Find(kind string, wanted func(Outline) bool) iter.Seq[*Object]
+	// Lookup implements [Index.Find]. LookupKeys returns only the keys.
+	Lookup(ix Index, kind string, terms []string) []*Object
+	LookupKeys(ix Index, kind string, terms []string) []api.Key
+	// Holding returns the objects with a value of [Kind.Unique], sorted by key. Each of them is evaluated again when the list changes.
 	Holding(value string) []*Object
-}
-
-// Starts is the part of [Others] that knows what runs. It is optional.
-type Starts interface {
-	// Started reports whether the containers of an object or of one of its children run, ready or not.
-	Started(key string) bool
-}
-
-// Preview is the [Cluster] of a plan. Its objects have the specs that they would get, but the results that they have now.
-type Preview interface {
-	// Edited reports whether the plan's change set includes an object.
-	Edited(key api.Key) bool
 }
 
 // Others answers questions about the state of other objects.
@@ -58,6 +58,10 @@ type Others interface {
 	// Nearest returns the existing key that resembles the given one most, or "". It never returns
 	// the excepted key.
 	Nearest(key, except string) string
+	// Started reports whether the containers of an object or of one of its children run, ready or not.
+	Started(key string) bool
+	// DeletedOutputs returns the last outputs of a step in each deleted incarnation of a name, newest first. They must not be modified.
+	DeletedOutputs(key api.Key, step string) []api.Fields
 }
 
 // Standing is the state of another object.

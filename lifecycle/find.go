@@ -1,8 +1,6 @@
 package lifecycle
 
 import (
-	"iter"
-
 	"starling.dev/starling/api"
 )
 
@@ -22,27 +20,5 @@ func OutlineOf(o *Object) Outline {
 	return Outline{
 		Key: o.Key, Parent: o.Fields.String("spec.parent.object"), Machine: o.Select("status.machine").String("status.machine"),
 		MayBeStopped: o.Fields.String("lifecycle.target") == api.TargetStopped,
-	}
-}
-
-// Finder is a [View] that has the outlines of its objects.
-type Finder interface {
-	// Find implements the function [Find].
-	Find(kind string, wanted func(Outline) bool) iter.Seq[*Object]
-}
-
-// Find yields the objects of [View.Objects] whose outline is wanted. Prefer it for pods: a peer keeps few of them decoded,
-// and Find decodes only those that it yields. It calls wanted in no particular order.
-func Find(v View, kind string, wanted func(Outline) bool) iter.Seq[*Object] {
-	if finder, ok := v.(Finder); ok {
-		return finder.Find(kind, wanted)
-	}
-
-	return func(yield func(*Object) bool) {
-		for _, o := range v.Objects(kind) {
-			if wanted(OutlineOf(o)) && !yield(o) {
-				return
-			}
-		}
 	}
 }

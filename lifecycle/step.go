@@ -169,6 +169,8 @@ type Host any
 // View is the local copy of the cluster that a deciding step may read besides its inputs. It must
 // not be kept after Decide returns.
 type View interface {
+	Finder
+	Others
 	// Objects returns the live objects of a kind, sorted by key. They must not be modified.
 	Objects(kind string) []*Object
 	// Member returns a machine's liveness, as seen from here.
@@ -189,6 +191,12 @@ type View interface {
 	Now() time.Time
 	// Random returns the next 64 bits of the core's seeded source.
 	Random() uint64
+	// Lapsed reports whether a pod's guard on this machine has stopped its containers, since a lease has run out.
+	Lapsed(podID string) bool
+	// IsPlan reports whether the view is that of a plan. Its objects have the specs that they would get, but their present results.
+	IsPlan() bool
+	// Edited reports whether the view is that of a plan whose change set includes an object.
+	Edited(key api.Key) bool
 }
 
 // Member is a machine's liveness, as seen by this peer.

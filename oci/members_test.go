@@ -130,7 +130,7 @@ func TestNoPullMovesALoadedTag(t *testing.T) {
 	nodes := map[string]*node{"the holder": holder, "another machine": other, "a machine that was cut off": cutOff}
 	other.knows(member(t, holder.Images().ForMembers()))
 	for name, n := range nodes {
-		if got, err := n.Images().Renew(n.ctx, ref); err != nil || got != published {
+		if got, _, err := n.Images().Refresh(n.ctx, ref); err != nil || got != published {
 			t.Errorf("a restart on %s gets %q, %v; want the registry's %q", name, got, err, published)
 		}
 	}

@@ -199,7 +199,7 @@ func TestRetryAfterHoldsForAllPodsUntilTheLoginChanges(t *testing.T) {
 			t.Errorf("the step is told %+v", backoff)
 		}
 	}
-	if _, err := p.Images().Renew(p.ctx, host+"/app:1"); stepCode(err) != api.RateLimited {
+	if _, _, err := p.Images().Refresh(p.ctx, host+"/app:1"); stepCode(err) != api.RateLimited {
 		t.Errorf("Renew returned %v", err)
 	}
 	if requests, _ := m.counts(); requests != 1 {

@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/host"
 	"starling.dev/starling/peer/replica"
 )
 
@@ -39,7 +39,7 @@ type DriverConfig struct {
 	// since a sync is never retried.
 	Open      func(ctx context.Context) (*Core, Disk, error)
 	Transport Transport
-	Host      lifecycle.Host
+	Host      host.Host
 	Verifier  *Verifier
 	Logger    *slog.Logger
 	// Boot reads the boot-time clock, on which leases depend. Optional: without it this machine

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -66,7 +65,7 @@ func (w *writes) keptThings(wanted []string, edits []Edit) map[string]api.Key {
 			continue
 		}
 
-		byThing := lookup.Index{Name: "exclusive", Terms: func(o *lifecycle.Object) []string { return shortened(thingsOf(o.Fields)) }}
+		byThing := lifecycle.Index{Name: "exclusive", Terms: func(o *lifecycle.Object) []string { return shortened(thingsOf(o.Fields)) }}
 		for _, o := range byThing.FindAny(w.c.Cluster(nil), kind.Name, append(wanted, manyThings)...) {
 			for _, thing := range w.stillUsed(o, edits) {
 				owners[thing] = cmp.Or(owners[thing], o.Key)

@@ -9,12 +9,14 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/host/hosttest"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/volumes/volumetest"
 )
 
 // fakeHost completes everything at once, and records it.
 type fakeHost struct {
+	hosttest.Bare
 	noSync  string
 	name    string
 	pods    map[string]int // pod ID -> generation of its containers
@@ -49,7 +51,10 @@ func (h *fakeHost) Network() host.Network       { return h }
 func (h *fakeHost) Volumes() host.Volumes       { return &h.disk }
 func (h *fakeHost) Facts() host.Facts           { return h }
 
-func (h *fakeHost) Renew(ctx context.Context, ref string) (string, error) { return h.Ensure(ctx, ref) }
+func (h *fakeHost) Refresh(ctx context.Context, ref string) (digest, stale string, err error) {
+	digest, err = h.Ensure(ctx, ref)
+	return digest, "", err
+}
 
 func (h *fakeHost) Ensure(_ context.Context, ref string) (string, error) {
 	if h.pull != nil {

@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -24,7 +23,7 @@ func TestIndexesAgreeWithAScan(t *testing.T) {
 		}
 		return Edit{Kind: EditApply, Key: key, Fields: fields}
 	})
-	byMachine := lookup.Index{Name: "machines", Terms: func(o *lifecycle.Object) []string {
+	byMachine := lifecycle.Index{Name: "machines", Terms: func(o *lifecycle.Object) []string {
 		return []string{"on " + lifecycle.OutlineOf(o).Machine}
 	}}
 
@@ -32,9 +31,9 @@ func TestIndexesAgreeWithAScan(t *testing.T) {
 		compare := func(indexed lifecycle.View) {
 			namespace, labels := drawNamespace.Draw(rt, "namespace"), drawLabels.Draw(rt, "selector")
 			find := func(v lifecycle.View) []*lifecycle.Object {
-				return append(lookup.Labelled(v, "Pod", namespace, labels), byMachine.Find(v, "Pod", "on m2")...)
+				return append(lifecycle.Labelled(v, "Pod", namespace, labels), byMachine.Find(v, "Pod", "on m2")...)
 			}
-			if got, want := find(indexed), find(struct{ lifecycle.View }{indexed}); !slices.Equal(got, want) {
+			if got, want := find(indexed), find(scanning(indexed)); !slices.Equal(got, want) {
 				rt.Fatalf("the indexes have %v, and a scan finds %v", got, want)
 			}
 		}

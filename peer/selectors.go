@@ -27,7 +27,7 @@ func effectsOfSelectors(c *Core, edited api.Key, together map[api.Key]*lifecycle
 		return edited == api.Key{Kind: selector.NamespaceKind, Name: namespace} || edited == api.Key{Kind: "Machine", Name: machine}
 	}
 
-	pods := lifecycle.Find(now, "Pod", func(o lifecycle.Outline) bool { return concerns(o.Key.Namespace, o.Machine) })
+	pods := now.Find("Pod", func(o lifecycle.Outline) bool { return concerns(o.Key.Namespace, o.Machine) })
 	list = podkind.Forecast(now, then, slices.Collect(pods))
 
 	namespaces := now.Objects(selector.NamespaceKind)

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
@@ -156,7 +155,7 @@ func (s *session) turn(ctx context.Context) error {
 		}
 	}
 	for _, lease := range r.Leases {
-		stephost.Adapt(s.d.cfg.Host).Leases().Tell(lease)
+		s.d.cfg.Host.Leases().Tell(lease)
 	}
 	for _, a := range r.Start {
 		s.start(ctx, a)

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -29,7 +28,7 @@ func (c *Core) users(source api.Key, changed func(name string) bool, visit func(
 		return
 	}
 	for _, k := range kinds.All() {
-		for _, o := range lookup.PossibleUsers(c.Cluster(nil), &k, source) {
+		for _, o := range lifecycle.PossibleUsers(c.Cluster(nil), &k, source) {
 			if effects := k.Uses(o.Fields, source, changed); len(effects) > 0 {
 				visit(o.Key, effects)
 			}

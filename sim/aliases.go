@@ -33,7 +33,7 @@ func (w *World) crowdAliases() (err error) {
 		if in.Fields.Has(alias.Rival) {
 			w.sometimes("two pods have chosen one alias")
 		}
-		return decide(&crowdedView{View: v, Holders: v.(lifecycle.Holders)}, in)
+		return decide(&crowdedView{View: v}, in)
 	}
 
 	w.kinds[kind.Table.Name], err = registry.Compile(kind)
@@ -43,7 +43,6 @@ func (w *World) crowdAliases() (err error) {
 // crowdedView hides the machines, between which aliases are shared out. After that it hides the pod, which prefers some of them.
 type crowdedView struct {
 	lifecycle.View
-	lifecycle.Holders
 	choosing bool
 }
 
@@ -69,6 +68,9 @@ type wholeCluster = lifecycle.Cluster
 
 // Object implements [lifecycle.Cluster].
 func (emptyCluster) Object(api.Key) (*lifecycle.Object, bool) { return nil, false }
+
+// Peek implements [lifecycle.Cluster].
+func (emptyCluster) Peek(api.Key) (*lifecycle.Object, bool) { return nil, false }
 
 // aliases checks invariant 8 for aliases: containers run with that of their pod, and no two pods have the same. A pod that fits no
 // machine runs no step, and so can't give up its alias.

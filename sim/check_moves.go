@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
@@ -67,7 +66,7 @@ func (c moveChecker) watch(kind lifecycle.Kind) lifecycle.Kind {
 	decide := step.Decide
 	step.Decide = func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		out, err := decide(v, in)
-		if !stepview.IsPlan(v) && err == nil {
+		if !v.IsPlan() && err == nil {
 			c.placed(v.Cluster(), in, out.String("status.machine"))
 		}
 		return out, err

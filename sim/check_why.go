@@ -46,7 +46,7 @@ func checkOutlines(w *World, m *machine) {
 			return true
 		}
 
-		found, all := slices.Collect(lifecycle.Find(m.core.Cluster(nil), kind.Name, record)), m.core.Objects(kind.Name)
+		found, all := slices.Collect(m.core.Cluster(nil).Find(kind.Name, record)), m.core.Objects(kind.Name)
 		if !slices.EqualFunc(found, all, func(a, b *lifecycle.Object) bool { return a.Key == b.Key }) {
 			w.fail(10, "%s finds other objects of the kind %s than it lists", m.name, kind.Name)
 		}

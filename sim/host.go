@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host/hosttest"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -25,13 +25,7 @@ import (
 // simHost is the real state of a machine. The checker reads it instead of trusting what peers
 // report.
 type simHost struct {
-	// The simulation leaves these parts out.
-	stephost.NoAlerts
-	stephost.NoCertificates
-	stephost.NoInspector
-	stephost.NoRecords
-	stephost.NoSleep
-	stephost.NoTunnels
+	hosttest.Bare // the parts that the simulation leaves out
 
 	m       *machine
 	cpu     int64
@@ -127,11 +121,7 @@ func (in *instance) given() (cpu, memory int64) {
 	return cpu, memory
 }
 
-var _ stephost.Host = (*simHost)(nil)
-
-func (h *simHost) Has(p stephost.Part) bool {
-	return p != stephost.Certificates && (p != stephost.Sync || h.sync != nil)
-}
+var _ host.Host = (*simHost)(nil)
 
 // The parts of host.Host.
 
@@ -147,15 +137,12 @@ func (h *simHost) Volumes() host.Volumes {
 	return &h.volumes
 }
 
-// Refresh reports no image as stale.
-func (h *simHost) Refresh(ctx context.Context, ref string) (digest, stale string, err error) {
-	digest, err = h.Images().Renew(ctx, ref)
-	return digest, "", err
-}
-
 type hostImages struct{ h *simHost }
 
-func (i hostImages) Renew(ctx context.Context, ref string) (string, error) { return i.Ensure(ctx, ref) }
+func (i hostImages) Refresh(ctx context.Context, ref string) (digest, stale string, err error) {
+	digest, err = i.Ensure(ctx, ref)
+	return digest, "", err
+}
 
 func (i hostImages) Ensure(_ context.Context, ref string) (string, error) {
 	ref, digest, _ := strings.Cut(ref, "@")

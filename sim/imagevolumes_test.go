@@ -185,7 +185,7 @@ func TestImageVolumesOfAllMachinesReturnAfterADrain(t *testing.T) {
 
 func TestImageVolumeIsAdoptedOnceAllPeersKnowIt(t *testing.T) {
 	s := scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true})
-	s.reportLevel(s.machines[2], features.Forks)
+	s.reportLevel(s.machines[2], features.Floor)
 	s.apply(s.machines[0], appWith(withImageVolume))
 	if n := len(s.liveVolumes()); n != 0 {
 		t.Fatalf("there are %d volumes while a peer does not know them", n)

@@ -60,9 +60,9 @@ func TestAPodLeavesAMembersAddressBehind(t *testing.T) {
 
 func TestARefusalForAMembersOldLevelNamesTheWayOut(t *testing.T) {
 	s, anchor, member := rankedScenario(t, pinned("m3"))
-	s.lie(member, "machine/m3", "inventory", features.Field, api.Int(features.Ranks))
+	s.lie(member, "machine/m3", "inventory", features.Field, api.Int(features.Floor))
 
-	s.apply(anchor, "{kind: Deployment, name: web, spec: {scale: {max: 2, cpu: 100m}, "+plain+"}}")
+	s.apply(anchor, "{kind: Deployment, name: web, spec: {disposable: true, "+plain+"}}")
 	if len(anchor.core.Objects("Deployment")) > 0 || !strings.Contains(s.log.String(), "`peer machine remove m3`") {
 		t.Error("no refusal names the way out")
 	}

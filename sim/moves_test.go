@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/kinds/features"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -321,9 +320,7 @@ func TestATiedPodStaysWithItsDirectory(t *testing.T) {
 			s.wantDrained(m1)
 			says(t, s.why(m2, "deployment/app"), "/srv/hub", "peer machine resume m1", "!may wait until")
 
-			s.reportLevel(m2, features.Data)
 			s.wantPodsOn(0)
-			s.reportLevel(m2, features.Maintenance)
 
 			m1.cutPower()
 			s.runFor(time.Minute)

@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/deployment"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/peer"
 )
 
@@ -28,16 +27,13 @@ const someReplicas = "{kind: Deployment, name: app, spec: {replicas: %d, " + pla
 func TestTheNextPodDrainsWhileTheLastIsYoung(t *testing.T) {
 	for name, c := range map[string]struct {
 		replicas int
-		level    int64
 		slots    string
 	}{
-		"all but the first":              {4, features.Scale, "123"},
-		"a young pod never serves alone": {1, features.Scale, ""},
-		"an older peer would not follow": {4, features.Hosting, ""},
+		"all but the first":              {4, "123"},
+		"a young pod never serves alone": {1, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, 3, fmt.Sprintf(someReplicas, c.replicas))
-			s.reportLevel(s.machines[2], c.level)
 			slots, last := "", ""
 			rollWatched(s, func(next []string) {
 				switch {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -69,7 +68,7 @@ func (r *slowRead) step(t *testing.T, c *peer.Core) {
 
 func compareIndexWithScan(t *testing.T, v lifecycle.View) {
 	state := func(o *lifecycle.Object) string { return o.ID + " on " + lifecycle.OutlineOf(o).Machine }
-	byState := lookup.Index{Name: "states", Terms: func(o *lifecycle.Object) []string { return []string{"any", state(o)} }}
+	byState := lifecycle.Index{Name: "states", Terms: func(o *lifecycle.Object) []string { return []string{"any", state(o)} }}
 
 	for _, kind := range []string{"Pod", "Deployment"} {
 		all := v.Objects(kind)

@@ -25,7 +25,7 @@ func (h *simHost) obtain(kind, name string) error {
 	return h.m.w.hooks.obtain(h.m, supply{kind, name})
 }
 
-// Shares implements [host.Sharer]. Its shares have no files.
+// Shares implements [host.Host]. Its shares have no files.
 func (h *simHost) Shares() host.Shares { return hostShares{h} }
 
 type hostShares struct{ h *simHost }

@@ -9,8 +9,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/host/hosttest"
 	"starling.dev/starling/internal/data/pair"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -180,8 +180,11 @@ func (s *syncStore) Limit(ctx context.Context, v host.Volume) (err error) {
 	return cmp.Or(err, s.open(v))
 }
 
-// Sync implements [host.Syncer]. Steps call it only on a host that has the part.
+// Sync implements [host.Syncer].
 func (h *simHost) Sync(ctx context.Context, v host.Volume, machines []string) (host.SyncState, error) {
+	if h.sync == nil {
+		return host.SyncState{}, hosttest.ErrLacking
+	}
 	state, err := h.sync.node.Sync(ctx, v, machines)
 	h.m.w.say("%s syncs %s to %v: %s %s: %v", h.m.name, v.Key.Name, machines, state.Phase, state.Partner, err)
 	return state, err
@@ -189,7 +192,7 @@ func (h *simHost) Sync(ctx context.Context, v host.Volume, machines []string) (h
 
 func (h *simHost) Prefetch(ctx context.Context, v host.Volume, machine string, images []string) error {
 	if h.sync == nil {
-		return stephost.ErrNoSync
+		return hosttest.ErrLacking
 	}
 	return h.sync.node.Prefetch(ctx, v, machine, images)
 }

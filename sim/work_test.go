@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/wire"
 )
@@ -83,24 +82,18 @@ func TestARolloutEvaluatesOnlyThePodsThatChange(t *testing.T) {
 	}
 }
 
-func TestRoutesAreRecordedBesideAnEarlierRelease(t *testing.T) {
+func TestTheStatusCountsRoutesThatTheLogLacks(t *testing.T) {
 	s := newScenario(t, 3, noPods)
-	for _, level := range []int64{features.Scale, features.Hosting, features.Scale} {
-		s.reportLevel(s.machines[2], level)
-		s.join()
-		s.runFor(time.Minute)
+	s.join()
+	s.runFor(time.Minute)
 
-		others := int64(len(s.machines) - 1)
-		seen, _ := s.machines[1].core.See(machineKey("m1"))
-		if shown := seen.Object.Status().Int("status.routes"); shown != others {
-			t.Errorf("level %d: the status has %d routes, want %d", level, shown, others)
-		}
-		recorded := api.Fields(seen.Folded.Registers()["routes"].Outputs).Int("status.routes")
-		if (recorded == others) != (level < features.Scale) {
-			t.Errorf("level %d: the log has %d of %d routes", level, recorded, others)
-		}
-		s.wantRest()
+	seen, _ := s.machines[1].core.See(machineKey("m1"))
+	shown := seen.Object.Status().Int("status.routes")
+	recorded := api.Fields(seen.Folded.Registers()["routes"].Outputs).Int("status.routes")
+	if shown != 3 || recorded == 3 {
+		t.Errorf("the status has %d routes, and the log %d; want 3 in the status alone", shown, recorded)
 	}
+	s.wantRest()
 }
 
 func TestTheBudgetDoesNotHoldUpALargeRollout(t *testing.T) {

@@ -168,17 +168,6 @@ func withLevel(step lifecycle.Step, level int64) func(context.Context, lifecycle
 	}
 }
 
-func TestZonesWaitForAManagerOfTheEarlierRelease(t *testing.T) {
-	const letters = "aabc"
-	s := newScenario(t, len(letters), noPods)
-	s.reportLevel(s.machines[3], features.Operations)
-	s.setZones(letters)
-	s.wantVoters(letters, letters)
-
-	s.reportLevel(s.machines[3], int64(features.Latest()))
-	s.wantVoters(letters, "abc")
-}
-
 func TestNoVoterResignsWhileAnotherLacksItsRegisters(t *testing.T) {
 	const letters = "aaaaabc"
 	s := newScenario(t, len(letters), noPods)

@@ -81,12 +81,12 @@ func usedOn(c lifecycle.Cluster, member string) map[api.Key][]string {
 		add(secret.Key(api.DefaultNamespace, name), "")
 	}
 	isHere := func(o lifecycle.Outline) bool { return o.Machine == member }
-	for o := range lifecycle.Find(c, "Pod", isHere) {
+	for o := range c.Find("Pod", isHere) {
 		for _, use := range pod.SecretUses(o.Key.Namespace, o.Fields) {
 			add(use.Secret, use.Name)
 		}
 	}
-	for o := range lifecycle.Find(c, "Volume", isHere) {
+	for o := range c.Find("Volume", isHere) {
 		add(volume.Backup(o.Key, o.Fields).Secret, "")
 	}
 	for _, o := range c.Objects("Site") {
@@ -105,7 +105,7 @@ func usedOn(c lifecycle.Cluster, member string) map[api.Key][]string {
 // namedEarlierOn returns the names of the values of a secret that any revision of a member's pods uses.
 func namedEarlierOn(c *peer.Core, key api.Key, member string) (names []string) {
 	isHere := func(o lifecycle.Outline) bool { return o.Machine == member && o.Key.Namespace == key.Namespace }
-	for o := range lifecycle.Find(c.Cluster(nil), "Pod", isHere) {
+	for o := range c.Cluster(nil).Find("Pod", isHere) {
 		for _, incarnation := range c.Incarnations(o.Key) {
 			for rev, version := range incarnation.Versions() {
 				if !rev.IsRev || incarnation.Deleted() {
@@ -126,7 +126,7 @@ func namedEarlierOn(c *peer.Core, key api.Key, member string) (names []string) {
 // before, or that of another volume whose backup it restores into a new one.
 func opensBackupsFor(c *peer.Core, key api.Key, member string) bool {
 	ofNamespace := func(o lifecycle.Outline) bool { return o.Key.Namespace == key.Namespace }
-	volumes := slices.Collect(lifecycle.Find(c.Cluster(nil), "Volume", ofNamespace))
+	volumes := slices.Collect(c.Cluster(nil).Find("Volume", ofNamespace))
 	isHome := func(o *lifecycle.Object) bool { return volume.Of(o).Home() == member }
 	hasNewVolume := slices.ContainsFunc(volumes, func(o *lifecycle.Object) bool {
 		isPlain := !o.Fields.Has(volume.FieldOwner) && volume.Backup(o.Key, o.Fields).Repository == ""

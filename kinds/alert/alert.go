@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -19,12 +19,6 @@ func Is(key api.Key) bool { return key.Kind == KindName }
 const loop = "alert-sender"
 
 const stepSend = "send"
-
-// Sender is the part of a [lifecycle.Host] that looks for problems and delivers messages.
-type Sender interface {
-	// SendAlerts runs one round of an alert. It returns the outputs of a [Status], and the machine's own ones below [FieldLedgers].
-	SendAlerts(context.Context, lifecycle.Inputs) (lifecycle.Outputs, error)
-}
 
 // Kind returns the kind Alert.
 func Kind() lifecycle.Kind {
@@ -52,7 +46,7 @@ func send() lifecycle.Step {
 		Own:     FieldLedgers,
 		Timeout: 3 * time.Minute,
 		Next:    func(f api.Fields, last time.Time) time.Time { return last.Add(roundOf(f)) },
-		Do: stephost.Do(func(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+		Do: host.Do(func(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 			return h.SendAlerts(ctx, in)
 		}),
 

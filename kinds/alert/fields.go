@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 )
 
 // The fields that commands and the sender use.
@@ -70,7 +69,7 @@ var table = api.Table{
 		"together share a message. While messages follow each other, the pause between them doubles up to 5 minutes, unless a new " +
 		"problem is critical. A problem is sent again if it becomes more severe. Each side of a partition that has a manager sends " +
 		"its own messages.",
-	Fields: slices.Concat(newInOperations(receiverFields), newInOperations(selectionFields), statusFields, []api.Field{
+	Fields: slices.Concat(receiverFields, selectionFields, statusFields, []api.Field{
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady}, Doc: "The alert's target."},
 	}),
 	Groups: []api.Group{
@@ -156,12 +155,4 @@ var statusFields = []api.Field{
 	{Path: FieldLedgers + ".*.versions", Type: api.TypeJSON, Owner: loop, Doc: "The records of all senders that this one includes."},
 	{Path: FieldLedgers + ".*.entries", Type: api.TypeJSON, Owner: loop, Doc: "The problems, each with its last delivered message."},
 	{Path: FieldLedgers + ".*.waits", Type: api.TypeJSON, Owner: loop, Doc: "The problems that have just begun or gone, and since when."},
-}
-
-func newInOperations(fields []api.Field) []api.Field {
-	fields = slices.Clone(fields)
-	for i := range fields {
-		fields[i].Since = features.Operations
-	}
-	return fields
 }

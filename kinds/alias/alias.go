@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -57,7 +56,7 @@ func holders(v lifecycle.View, token string) []*lifecycle.Object {
 	if token == "" {
 		return nil
 	}
-	return stepview.Holding(v, token)
+	return v.Holding(token)
 }
 
 // WithRival adds [Rival] to the fields that a kind derives.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -46,15 +45,15 @@ var table = api.Table{
 			Doc: "The value that this label must have on the destination pod."},
 		{Path: "spec.to.namespace", Type: api.TypeString, Computed: "the namespace of the Allow",
 			Doc: "The namespace of the destination pods, or * for all."},
-		{Path: fieldOutside, Type: api.TypeStrings, Since: features.Teams,
+		{Path: fieldOutside, Type: api.TypeStrings,
 			Doc: "Addresses and ranges outside the cluster, in place of pods, as in [203.0.113.0/24, \"2001:db8::/32\"], or [] for none. " +
 				"The connecting pods then reach only what such Allows name. The machines and their LAN are outside, too. IPv4 hosts " +
 				"need an IPv4 range, even with ipv4: clat."},
-		{Path: fieldExcept, Type: api.TypeStrings, Since: features.Teams,
+		{Path: fieldExcept, Type: api.TypeStrings,
 			Doc: "Addresses and ranges within outside that this Allow does not permit. Another Allow still can."},
 		{Path: "spec.ports.*.port", Type: api.TypePort, Required: true,
 			Doc: "The port that the destination listens on."},
-		{Path: "spec.ports.*.lastPort", Type: api.TypePort, Computed: "the same as port", Since: features.Docker,
+		{Path: "spec.ports.*.lastPort", Type: api.TypePort, Computed: "the same as port",
 			Doc: "The last port of a range that begins at port."},
 		{Path: "spec.ports.*.protocol", Type: api.TypeString, Default: `"tcp"`, Enum: []string{netstack.ProtocolTCP, netstack.ProtocolUDP},
 			Doc: "The protocol of the port."},

@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -78,7 +77,7 @@ func unused(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 // hasWorkload reports whether a side has pods, or a deployment or job whose pods it will have.
 func hasWorkload(s *lifecycle.Scene, side policy.Side) bool {
 	return slices.ContainsFunc([]string{"Deployment", "Job", "Pod"}, func(kind string) bool {
-		return len(lookup.LabelledKeys(s.Cluster, kind, side.Namespace, side.Labels)) > 0
+		return len(lifecycle.LabelledKeys(s.Cluster, kind, side.Namespace, side.Labels)) > 0
 	})
 }
 

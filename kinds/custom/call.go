@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -42,7 +41,7 @@ func HookOf(c *api.Catalog, name string, f api.Fields) Hook {
 
 // callLoop calls the custom loop. It returns an error if the loop writes outputs that it did not
 // declare.
-func callLoop(ctx context.Context, h stephost.Host, c host.LoopCall, outputs []string, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func callLoop(ctx context.Context, h host.Host, c host.LoopCall, outputs []string, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	c.Inputs = in
 	out, ended := h.CustomLoops().Call(ctx, c)
 	if ended != nil && !waiting(ended) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -82,7 +81,7 @@ func hookOf(s StepSpec) Hook {
 		Wants: s.Wants, WantedBy: s.WantedBy,
 		Reads: s.Reads, Consults: s.Consults, Outputs: s.Outputs, Timeout: s.Timeout, Every: s.Every, Where: lifecycle.OnMachine,
 		Children: s.Children, Authors: s.Authors,
-		Do: stephost.Do(func(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+		Do: host.Do(func(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 			out, err := callLoop(ctx, h, call, s.Outputs, in)
 			return out, named(err, s, in)
 		}),
@@ -96,7 +95,7 @@ func hookOf(s StepSpec) Hook {
 	if s.Undo {
 		back := call
 		back.Undo = true
-		step.Undo = stephost.Undo(func(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
+		step.Undo = host.Undo(func(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
 			_, err := callLoop(ctx, h, back, nil, in)
 			return err
 		})

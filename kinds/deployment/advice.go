@@ -3,7 +3,6 @@ package deployment
 import (
 	"time"
 
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/podset"
@@ -24,9 +23,15 @@ type Advice struct {
 	Trial, Failure string
 }
 
+// Advisor is the part of the core's view that has conclusions from measurements.
+type Advisor interface {
+	// Advice returns the last advice for the deployment with an identity.
+	Advice(id string) Advice
+}
+
 // adviceFor returns the current advice for a deployment, or the zero value.
 func adviceFor(v lifecycle.View, id string) Advice {
-	source, ok := v.(stepview.Advisor[Advice])
+	source, ok := v.(Advisor)
 	if !ok {
 		return Advice{}
 	}

@@ -98,23 +98,23 @@ var own = append(podset.Own{
 			"are enough, too. With 0s they never return, since an older program may damage newer data. A return needs a majority of the " +
 			"voters, and works for nine failed revisions in a row. A revision has worked a minute after all pods were ready, or when " +
 			"one of its configs or secrets changes in that minute."},
-	{Path: fieldOnErrors, Type: api.TypeBool, Computed: "false", Since: features.Traffic,
+	{Path: fieldOnErrors, Type: api.TypeBool, Computed: "false",
 		Doc: "Whether the pods also return if a new revision fails clearly more of the requests of sites than the previous one. " +
 			"That takes at least 200 requests to each. A request fails with no answer, with a status from 500 except 501, or if its " +
 			"visitor gives up after a second or more. Clearly more is at least one percentage point, twice the odds, and too many for " +
 			"chance. Once the previous revision has no ready pod, only an outage counts: 90% fail, and successes fall to a tenth. " +
 			"Paused rollouts and changes of only a config or secret are not judged. Requests that members pass to other machines don't " +
 			"count."},
-	{Path: fieldMin, Type: api.TypeInt, Computed: "1", Since: features.Traffic,
+	{Path: fieldMin, Type: api.TypeInt, Computed: "1",
 		Doc: "The least number of pods; at least 1."},
-	{Path: fieldMax, Type: api.TypeInt, Since: features.Traffic,
+	{Path: fieldMax, Type: api.TypeInt,
 		Doc: "The greatest number of pods. A namespace's quota counts this number."},
-	{Path: fieldCPU, Type: api.TypeCPU, Since: features.Traffic,
+	{Path: fieldCPU, Type: api.TypeCPU,
 		Doc: "The processor use that each pod should have, such as 500m. A pod's use adds no pods until it is ready and has run for " +
 			"30s."},
-	{Path: fieldRequests, Type: api.TypeInt, Since: features.Traffic,
+	{Path: fieldRequests, Type: api.TypeInt,
 		Doc: "The requests per second that each pod should get from sites. Those that a member passes to other machines add no pods."},
-	{Path: fieldDownAfter, Type: api.TypeDuration, Computed: "5m", Since: features.Traffic,
+	{Path: fieldDownAfter, Type: api.TypeDuration, Computed: "5m",
 		Doc: "How long the load must stay low before pods are removed; 10s to 1h."},
 	{Path: "spec.scaling", Type: api.TypeString,
 		Doc: "The loop whose status.loops.LOOP.replicas replaces spec.replicas, such as an autoscaler. Until it has written one, and when this field is removed, spec.replicas counts."},
@@ -124,7 +124,7 @@ var own = append(podset.Own{
 		Doc: "How many pods more than replicas there may be at any instant while pods change or move. These pods try a new revision " +
 			"first. There are none if the pods have volumes, except with spec.shareVolumes. Nor are there any if a host port, the " +
 			"machine's network or spec.apart calls for a spare machine, and there is none."},
-	{Path: fieldShareVolumes, Type: api.TypeBool, Computed: "false", Since: features.Orderly,
+	{Path: fieldShareVolumes, Type: api.TypeBool, Computed: "false",
 		Doc: "Whether the additional pods of a rollout may mount the named volumes beside the old pods. Two revisions then use the " +
 			"same files at once, which suits uploads, and damages a database. The volumes' machine needs room for the surge."},
 	{Path: "spec.unavailable", Type: api.TypeInt, Default: "0",

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
@@ -123,7 +122,7 @@ func (d deriver) awaitedJob() (awaited string) {
 		case !exists || o.Deleted:
 		case key.Kind != d.object.Key.Kind && !job.Done(o):
 			awaited = key.String()
-		case key.Kind == d.object.Key.Kind && features.Behind(d.cluster, features.Projects) == "":
+		case key.Kind == d.object.Key.Kind:
 			names = append(names, pod.Required(o.Fields)...)
 		}
 	}
@@ -197,9 +196,6 @@ func (d deriver) noSpare(replicas int) string {
 		return ""
 	}
 	c.Follow(api.Key{Kind: "Machine"})
-	if features.Behind(c, features.Orderly) != "" {
-		return ""
-	}
 
 	reason, taken := "", map[string]bool{}
 	for _, p := range d.pods {

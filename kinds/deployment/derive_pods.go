@@ -8,10 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
-	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
@@ -30,7 +28,7 @@ func (d deriver) podStates(r revisions, machines map[int]string, hasMoves bool) 
 	for i, child := range d.pods {
 		p, c := child.Object, d.cluster
 		s := podState{Template: templates[i], State: child.String(), Completed: pod.HasCompleted(p, c), InDoubt: isInDoubt(p, c)}
-		s.TiedTo = tieOf(p, c)
+		s.TiedTo = tieOf(p)
 
 		index := int(parentOf(p).Slot())
 		if d.spec.PerMachine() || parentOf(p).HasMachine() {
@@ -98,7 +96,7 @@ func (d deriver) watchesProofs() bool {
 	history := d.object.Revisions
 	isComplete := d.last.Newest == int64(history.Newest) && !d.last.Trial.Complete.IsZero()
 	replacesRevision := history.Previous > 0 && !isComplete
-	return (len(d.last.Proofs.Value) > 0 || replacesRevision) && features.Behind(d.cluster, features.Orderly) == ""
+	return len(d.last.Proofs.Value) > 0 || replacesRevision
 }
 
 // doubt is how long it may take until all other machines seem silent after a cut, or alive after its end.
@@ -127,9 +125,9 @@ func hasJustReturned(p *lifecycle.Object) bool {
 }
 
 // tieOf returns [podState.TiedTo].
-func tieOf(p *lifecycle.Object, c lifecycle.Cluster) codec.Optional[string] {
+func tieOf(p *lifecycle.Object) codec.Optional[string] {
 	r := p.Results["container"]
-	if len(pod.TiedBy(p.Fields)) > 0 && len(r.Outputs) > 0 && maintenance.Supported(c) {
+	if len(pod.TiedBy(p.Fields)) > 0 && len(r.Outputs) > 0 {
 		return codec.Some(r.Executor)
 	}
 	return codec.Optional[string]{}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -27,9 +26,6 @@ type lookups struct {
 	// ProvenAtRest is the template with which all pods have served ever since the last decision, and for long enough, or "".
 	// A deployment's first pods prove their template so. So do those of version 0.3.0, which records no proofs.
 	ProvenAtRest hash
-
-	// These are features that all peers must know: proofs, and [status.Next].
-	AllReportProofs, AllDrainAhead bool
 }
 
 // podDetails are the lookups about one pod.
@@ -58,9 +54,6 @@ func lookUp(o *lifecycle.Object, s state, c lifecycle.Cluster) lookups {
 		Restores:     int64(o.Revisions.Restores),
 		OlderSpec:    func(revision int64) api.Fields { return olderSpec(o, revision, c) },
 		ProvenAtRest: provenAtRest(o, c.Now()),
-
-		AllReportProofs: features.Behind(c, features.Orderly) == "",
-		AllDrainAhead:   features.Behind(c, features.Scale) == "",
 	}
 
 	for _, slot := range s.Slots {

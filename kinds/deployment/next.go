@@ -8,7 +8,7 @@ import "slices"
 
 // nextPods returns [status.Next].
 func nextPods(s state, c conclusions) (names []string) {
-	if len(c.Edits.Next)+len(s.Last.Next) == 0 || !s.AllDrainAhead { // an older peer would send requests until the stop
+	if len(c.Edits.Next)+len(s.Last.Next) == 0 {
 		return nil
 	}
 

@@ -64,9 +64,6 @@ func judgeProofs(s state, t *templates, trial trial, g goal) (proofs, candidate)
 		return !t.has(template) && !slices.ContainsFunc(s.Slots, func(p slot) bool { return p.Template == template })
 	})
 
-	if !s.AllReportProofs { // an older peer does not say whether its pods have passed their probes
-		return proven, candidate{}
-	}
 	c := candidateOf(g.Templates[0], forMissing, proven, s.Percent < 100, t.haveVolumes())
 	c.unfit = unfitPods(s)
 	return proven, c

@@ -10,7 +10,6 @@ func TestWhichTemplatesAreProven(t *testing.T) {
 	unsteady := func(s *state) { s.Details[3] = podDetails{Revision: 3, Unsteady: true} }
 	noProofs := func(s *state) { s.Last.Proofs.Value = nil }
 	atRest := func(s *state) { noProofs(s); s.ProvenAtRest = v2 }
-	olderPeer := func(s *state) { s.AllReportProofs = false }
 	failsLater := func(s *state) { failureRecorded(s); s.Last.Proofs.Value = proofs{v2, v3} }
 
 	for _, tt := range []struct {
@@ -27,7 +26,6 @@ func TestWhichTemplatesAreProven(t *testing.T) {
 		{"nothing is proven", "v2 failing", noProofs, "[]"},
 		{"the first pods were at rest", "v2 starting", atRest, "[v2]; v3 is a candidate, missing pods get v2"},
 		{"a person has chosen the pods", "v2, v2, v2", atPercent(50), "[v2]"},
-		{"a peer is too old", "v2, v2, v2", olderPeer, "[v2]"},
 	} {
 		s := rollingOut(tt.pods, tt.change)
 		templates := templatesOf(s)

@@ -85,7 +85,7 @@ func rollingOut(pods string, changes ...func(*state)) state {
 	s.Spec, s.Percent, s.Pods = fields.DeploymentSpec(spec), 100, map[int]podState{}
 	s.Revisions = revisions{Newest: 3, Previous: 2, PreviousSpec: specOf("web:2"), Rollback: codec.Some(false)}
 	s.Last = status{Newest: 3, Trial: trial{ID: newTrialID(3, v3, 0), Passed: 2}, Proofs: codec.Some(proofs{v2})}
-	s.lookups = lookups{Details: map[int]podDetails{}, AllReportProofs: true, AllDrainAhead: true}
+	s.lookups = lookups{Details: map[int]podDetails{}}
 	s.OlderSpec = func(revision int64) api.Fields { return map[int64]api.Fields{1: specOf("web:1")}[revision] }
 
 	for _, p := range s.Slots {

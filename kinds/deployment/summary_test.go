@@ -61,7 +61,6 @@ func TestWhichPodsLeaveTheirServicesAhead(t *testing.T) {
 		{"the next one", "v3 new, v2, v2, v3", unchanged, "[web-abcdef-1]"},
 		{"none for a revision's first pod", "v2, v2, v2, v3 new", unchanged, "[]"},
 		{"none after a crash", "v3 new, v2, v2, v3", crashed, "[]"},
-		{"none beside an old peer", "v3 new, v2, v2, v3", func(s *state) { s.AllDrainAhead = false }, "[]"},
 		{"one that is being updated stays", "v3, v3 starting, v2, v3", wasNext, "[web-abcdef-1]"},
 	} {
 		if got := fmt.Sprint(decide(rollingOut(tt.pods, proven, tt.change), now).Status.Next); got != tt.want {

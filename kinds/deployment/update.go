@@ -8,36 +8,35 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/lifecycle"
 )
 
 var updateFields = []api.Field{
-	{Path: update.FieldSchedule, Type: api.TypeString, Since: features.Hosting,
+	{Path: update.FieldSchedule, Type: api.TypeString,
 		Doc: `When the registries are asked, in the format of cron, such as "0 4 * * *". An update that can't begin is retried for an hour. ` +
 			"A time at which the cluster is off is skipped."},
-	{Path: update.FieldTimeZone, Type: api.TypeString, Computed: "UTC", Since: features.Hosting,
+	{Path: update.FieldTimeZone, Type: api.TypeString, Computed: "UTC",
 		Doc: "The time zone of the schedule."},
-	{Path: update.FieldMinAge, Type: api.TypeDuration, Computed: "0s", Since: features.Hosting,
+	{Path: update.FieldMinAge, Type: api.TypeDuration, Computed: "0s",
 		Doc: "How long a tag must keep a new image before an update, from when the cluster first saw it. " +
 			"A tag that moves more often is never followed."},
-	{Path: update.FieldMode, Type: api.TypeString, Computed: update.ModeApply, Since: features.Hosting,
+	{Path: update.FieldMode, Type: api.TypeString, Computed: update.ModeApply,
 		Enum: []string{update.ModeApply, update.ModeReport},
 		Doc:  "Whether a new image is rolled out, or only reported. With report, the first check does not wait for the schedule."},
 
-	{Path: update.Found + ".*", Type: api.TypeStrings, Since: features.Hosting,
+	{Path: update.Found + ".*", Type: api.TypeStrings,
 		Doc: "The new image, and when it was first seen."},
-	{Path: update.FieldTrial, Type: api.TypeInt, Since: features.Hosting,
+	{Path: update.FieldTrial, Type: api.TypeInt,
 		Doc: "The revision of the last update, until all pods are ready with it and have run for a minute."},
-	{Path: update.FieldFailure, Type: api.TypeString, Since: features.Hosting,
+	{Path: update.FieldFailure, Type: api.TypeString,
 		Doc: "Why an update has last failed."},
 }
 
 // fieldUpdated is not one of the deployment's own fields, since its change rolls out.
 var fieldUpdated = api.Field{
-	Path: update.Images + ".*", Type: api.TypeString, Since: features.Hosting,
+	Path: update.Images + ".*", Type: api.TypeString,
 	Doc: "The container's image with the digest of its last update. An apply keeps it, unless the container gets another image or " +
 		"refresh. It also outlasts the removal of spec.update, and a deletion. Undoing a deletion writes it, too.",
 }

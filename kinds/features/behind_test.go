@@ -17,6 +17,7 @@ type oldMachines struct {
 	names []string
 }
 
+func (oldMachines) UpToDate() bool      { return false }
 func (oldMachines) Belongs(string) bool { return true }
 
 func (oldMachines) Member(name string) lifecycle.Member {
@@ -33,10 +34,10 @@ func (c oldMachines) Objects(kind string) (list []*lifecycle.Object) {
 
 func TestAMemberIsNoManagerThatIsBehind(t *testing.T) {
 	c := oldMachines{names: []string{"member", "manager"}}
-	if got := features.Behind(c, features.Operations); got != "member" {
+	if got := features.Behind(c, features.Floor); got != "member" {
 		t.Errorf("the first machine is %q", got)
 	}
-	if got := features.ManagerBehind(c, features.Operations); got != "manager" {
+	if got := features.ManagerBehind(c, features.Floor); got != "manager" {
 		t.Errorf("the first manager is %q", got)
 	}
 }

@@ -8,9 +8,11 @@ import (
 // This program works in one cluster with the release before it, and with no older one.
 const (
 	// Floor is the level of that release.
-	Floor = Forks
+	Floor = 18
 	// FloorRelease is its version.
 	FloorRelease = "0.4.0"
+	// FloorField is a field that this level has added, as `peer explain` takes it.
+	FloorField = "Namespace.lifecycle.fork.source"
 )
 
 // BelowFloor returns an error with the step to take if a machine's peer is older than [FloorRelease].

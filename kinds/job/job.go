@@ -106,17 +106,17 @@ var own = podset.Own{
 	{Path: FieldCancel, Type: api.TypeStrings, Doc: "The runs that `peer job cancel` has ended last."},
 	{Path: FieldPaused, Type: api.TypeBool, Since: PausedSince,
 		Doc: "Whether the schedule starts no runs. No run makes up for those times. `peer stop` sets it, and `peer start` removes it."},
-	{Path: FieldInherited, Type: api.TypeInt, Since: features.Forks,
+	{Path: FieldInherited, Type: api.TypeInt,
 		Doc: "The revision whose run succeeds without a pod, since the data of a fork has its result. `peer fork` writes it."},
 	fieldRestore,
 }
 
 // updateFields are not among the job's own fields, since a new image makes it run.
 var updateFields = []api.Field{
-	{Path: update.Images + ".*", Type: api.TypeString, Since: features.Projects,
+	{Path: update.Images + ".*", Type: api.TypeString,
 		Doc: "The container's image with the digest of its last update. An apply keeps it, " +
 			"unless the container gets another image or refresh."},
-	{Path: update.Original + ".*", Type: api.TypeString, Since: features.Projects,
+	{Path: update.Original + ".*", Type: api.TypeString,
 		Doc: "The image that the project ran before the container's first update. A rollback to that time gives it to the job."},
 }
 

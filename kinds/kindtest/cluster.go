@@ -3,6 +3,7 @@ package kindtest
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"testing"
@@ -24,9 +25,7 @@ type Cluster struct {
 	Time         time.Time
 	Asked        []string
 	Wakes        []time.Time
-	// RoutesTo returns the result of [Cluster.Routes].
-	RoutesTo func(except string) api.Fields
-	random   uint64
+	random       uint64
 }
 
 var _ lifecycle.Cluster = (*Cluster)(nil)
@@ -36,7 +35,6 @@ func NewCluster() *Cluster {
 	return &Cluster{
 		All:  []*lifecycle.Object{Machine("a", nil), Machine("b", nil)},
 		Dead: map[string]lifecycle.Member{}, Reservations: map[string]lifecycle.Reservation{}, Time: Start,
-		RoutesTo: func(string) api.Fields { return nil },
 	}
 }
 
@@ -118,8 +116,6 @@ func (c *Cluster) Done(o *lifecycle.Object, step string) bool {
 
 func (c *Cluster) Children(*lifecycle.Object, string) []lifecycle.ChildState { return nil }
 
-func (c *Cluster) Routes(except string) api.Fields { return c.RoutesTo(except) }
-
 func (c *Cluster) Ask(name string) { c.Asked = append(c.Asked, name) }
 
 func (c *Cluster) WakeAt(t time.Time) { c.Wakes = append(c.Wakes, t) }
@@ -131,3 +127,35 @@ func (c *Cluster) Users(api.Key) []*lifecycle.Object { return nil }
 func (c *Cluster) Cached(_ *lifecycle.Object, compute func() any) any { return compute() }
 
 func (c *Cluster) Cluster() lifecycle.Cluster { return c }
+
+func (c *Cluster) Peek(key api.Key) (*lifecycle.Object, bool) { return c.Object(key) }
+
+func (c *Cluster) Find(kind string, wanted func(lifecycle.Outline) bool) iter.Seq[*lifecycle.Object] {
+	return slices.Values(slices.DeleteFunc(c.Objects(kind), func(o *lifecycle.Object) bool { return !wanted(lifecycle.OutlineOf(o)) }))
+}
+
+func (c *Cluster) Lookup(ix lifecycle.Index, kind string, terms []string) []*lifecycle.Object {
+	return slices.DeleteFunc(c.Objects(kind), func(o *lifecycle.Object) bool { return !ix.Has(o, terms...) })
+}
+
+func (c *Cluster) LookupKeys(ix lifecycle.Index, kind string, terms []string) (keys []api.Key) {
+	for _, o := range c.Lookup(ix, kind, terms) {
+		keys = append(keys, o.Key)
+	}
+	return keys
+}
+
+// Standing counts every object as up, so a pod waits for no requirement.
+func (c *Cluster) Standing(string) lifecycle.Standing {
+	return lifecycle.Standing{Exists: true, Up: true}
+}
+
+func (c *Cluster) Holding(string) []*lifecycle.Object          { return nil }
+func (c *Cluster) Kin(_, _ string) []*lifecycle.Object         { return nil }
+func (c *Cluster) DeletedOutputs(api.Key, string) []api.Fields { return nil }
+func (c *Cluster) Nearest(_, _ string) string                  { return "" }
+func (c *Cluster) Started(string) bool                         { return false }
+func (c *Cluster) Lapsed(string) bool                          { return false }
+func (c *Cluster) UpToDate() bool                              { return false }
+func (c *Cluster) IsPlan() bool                                { return false }
+func (c *Cluster) Edited(api.Key) bool                         { return false }

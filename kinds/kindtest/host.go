@@ -7,12 +7,14 @@ import (
 	"strings"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/host/hosttest"
 	"starling.dev/starling/volumes/volumetest"
 )
 
 // Host is a fake machine. It does at once what steps ask for, and runs containers in memory. A
 // container that changes gets a new process.
 type Host struct {
+	hosttest.Bare
 	Fails map[string]error // by operation: "image", "network", "containers", …
 	Exits map[string]bool  // containers that have exited
 	Specs []host.ContainerSpec
@@ -56,7 +58,10 @@ func (i images) Ensure(_ context.Context, ref string) (string, error) {
 	return digest, i.h.Fails["image"]
 }
 
-func (i images) Renew(ctx context.Context, ref string) (string, error) { return i.Ensure(ctx, ref) }
+func (i images) Refresh(ctx context.Context, ref string) (digest, stale string, err error) {
+	digest, err = i.Ensure(ctx, ref)
+	return digest, "", err
+}
 
 func (c containers) Ensure(_ context.Context, pod host.PodSandbox, specs []host.ContainerSpec) ([]host.ContainerStatus, error) {
 	h := c.h

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/host"
 )
 
-// Shares implements [host.Sharer]. Mounts fail with the operation "shares".
+// Shares implements [host.Host]. Mounts fail with the operation "shares".
 func (h *Host) Shares() host.Shares { return shares{h} }
 
 type shares struct{ h *Host }

@@ -12,14 +12,17 @@ const PinnedDeployment = "PinnedDeployment"
 
 const deployment = "Deployment"
 
-// Specs returns the translations with which a catalog accepts the specs of release d3bf48a.
-func Specs() api.Legacy {
-	return api.Legacy{Kinds: map[string]string{strings.ToLower(PinnedDeployment): deployment}, Translate: Translate}
+// Translation is a spec in today's form.
+type Translation struct {
+	Kind   string
+	Fields api.Fields
+	// Notes list the translations and the remaining tasks, for the author. A spec of today has none.
+	Notes []string
 }
 
 // Translate returns a spec in today's form. A spec of today comes back unchanged, and without notes.
-func Translate(kind, name string, f api.Fields) api.Translation {
-	t := &translation{api.Translation{Kind: kind, Fields: f.Clone(), Origins: map[string]string{}}}
+func Translate(kind, name string, f api.Fields) Translation {
+	t := &translation{Translation{Kind: kind, Fields: f.Clone()}}
 	switch {
 	case isPinned(kind):
 		t.pinnedDeployment()
@@ -43,7 +46,7 @@ func isPinned(word string) bool {
 }
 
 // translation is a spec while it is translated.
-type translation struct{ api.Translation }
+type translation struct{ Translation }
 
 func (t *translation) note(format string, args ...any) {
 	t.Notes = append(t.Notes, fmt.Sprintf(format, args...))
@@ -51,14 +54,8 @@ func (t *translation) note(format string, args ...any) {
 
 // move replaces the field at one path by a field at another.
 func (t *translation) move(from, to, value string) {
-	origin, moved := t.Origins[from]
-	if !moved {
-		origin = from
-	}
-
 	delete(t.Fields, from)
-	delete(t.Origins, from)
-	t.Fields[to], t.Origins[to] = value, origin
+	t.Fields[to] = value
 }
 
 // dropEmpty removes a map without entries, as in `objects: {}`.

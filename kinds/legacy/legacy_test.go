@@ -1,13 +1,17 @@
 package legacy_test
 
 import (
-	"errors"
 	"maps"
 	"strings"
 	"testing"
 
+	"encoding/json"
+
+	"go.yaml.in/yaml/v4"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/legacy"
 )
 
 const app = "containers: {app: {image: localhost/app}}"
@@ -58,37 +62,43 @@ func TestOldSpecsMeanWhatTheirSuccessorsMean(t *testing.T) {
 			"spec.steps.s.children is now Deployment",
 		},
 	} {
-		old, now := parse(t, c.old), parse(t, c.now)
-		if old.Key != now.Key || !maps.Equal(old.Fields, now.Fields) {
-			t.Errorf("%s became %s with %v, want %v", c.old, old.Key, old.Fields, now.Fields)
+		old, now := translate(t, c.old), parse(t, c.now)
+		if old.Kind != now.Key.Kind || !maps.Equal(old.Fields, now.Fields) {
+			t.Errorf("%s became a %s with %v, want %v", c.old, old.Kind, old.Fields, now.Fields)
 		}
-		if !strings.Contains(strings.Join(old.Translated(), "\n"), c.note) {
-			t.Errorf("%s has the notes %q, want %q", c.old, old.Translated(), c.note)
+		if !strings.Contains(strings.Join(old.Notes, "\n"), c.note) {
+			t.Errorf("%s has the notes %q, want %q", c.old, old.Notes, c.note)
 		}
-		if notes := now.Translated(); len(notes) > 0 {
+		if notes := translate(t, c.now).Notes; len(notes) > 0 {
 			t.Errorf("%s needs no translation, but has the notes %q", c.now, notes)
 		}
 	}
 }
 
-func TestMistakesInOldSpecsAreReportedInTheirLine(t *testing.T) {
-	for text, line := range map[string]int{
-		"kind: Pod\nname: a\nspec:\n  " + app + "\n  partition: never":                       5,
-		"kind: Pod\nname: a\nspec:\n  " + app + "\n  onLoss: wait\n  partition: leased":      6,
-		"kind: PinnedDeployment\nname: a\nspec:\n  next:\n    " + app + "\n    grace: often": 6,
-		"kind: Site\nname: a\nspec:\n  to: a:80\n  tls:\n    key: /k.pem":                    6,
-	} {
-		_, err := kinds.Catalog().ParseYAML("old.yaml", []byte(text))
-		fault, ok := errors.AsType[*api.Error](err)
-		if !ok || len(fault.Problems) != 1 || fault.Problems[0].At.Line != line {
-			t.Errorf("%s\nwant one problem in line %d, got %v", text, line, err)
-		}
+// translate translates a spec that no catalog checks.
+func translate(t *testing.T, text string) legacy.Translation {
+	t.Helper()
+	var tree map[string]any
+	if err := yaml.Unmarshal([]byte("{"+text+"}"), &tree); err != nil {
+		t.Fatal(err)
 	}
+
+	kind, _ := tree["kind"].(string)
+	delete(tree, "kind")
+	fields := api.Fields{}
+	for key, value := range tree {
+		flatten(fields, key, value)
+	}
+	return legacy.Translate(kind, "a", fields)
 }
 
-func TestOldKeysNameDeployments(t *testing.T) {
-	key, err := kinds.Catalog().ParseKey("pinneddeployment/shop/db")
-	if err != nil || key != (api.Key{Kind: "Deployment", Namespace: "shop", Name: "db"}) {
-		t.Errorf("got %v, %v", key, err)
+func flatten(into api.Fields, path string, value any) {
+	below, _ := value.(map[string]any)
+	if len(below) == 0 {
+		text, _ := json.Marshal(value) // YAML of these cases has only values that JSON has
+		into[path] = string(text)
+	}
+	for key, value := range below {
+		flatten(into, api.Child(path, key), value)
 	}
 }

@@ -11,7 +11,7 @@ var reference = regexp.MustCompile(`\$?\$\{(?:config|secret)s?/[^:}]*(?::[^}]*\}
 
 // TranslateStored is like [Translate], for a spec that release d3bf48a has stored. Unlike a file, that is known to be
 // old, so words that have another meaning today get their old one, or a note.
-func TranslateStored(kind, name string, f api.Fields) api.Translation {
+func TranslateStored(kind, name string, f api.Fields) Translation {
 	t := &translation{Translate(kind, name, f)}
 	if parent := api.ParentPath + ".object"; t.Fields.Has(parent) {
 		t.Fields[parent] = api.Str(Key(t.Fields.String(parent)))

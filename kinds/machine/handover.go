@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
@@ -18,12 +19,6 @@ const (
 	derivedDrain = "handover.drain"
 )
 
-// ImageGiver is a host that keeps images which others may lack.
-type ImageGiver interface {
-	// TransferImages makes sure that one of some machines has each image of this one that a workload or a recent revision needs.
-	TransferImages(ctx context.Context, machines []string) error
-}
-
 // handover holds up a drain until other machines have the images that workloads need of this one.
 func handover() lifecycle.Step {
 	return lifecycle.Step{
@@ -34,16 +29,12 @@ func handover() lifecycle.Step {
 		Reads:      []string{"handover"},
 		Timeout:    time.Hour,
 		Retry:      lifecycle.Retry{Base: time.Second, Max: 30 * time.Second},
-		Do:         transferImages,
+		Do:         host.Do(transferImages),
 	}
 }
 
-func transferImages(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	giver, keepsImages := h.(ImageGiver)
-	if !keepsImages {
-		return lifecycle.Outputs{}, nil
-	}
-	if err := giver.TransferImages(ctx, in.Fields.Strings(derivedTakers)); err != nil {
+func transferImages(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if err := h.TransferImages(ctx, in.Fields.Strings(derivedTakers)); err != nil {
 		return nil, fmt.Errorf("transfer the images that workloads need: %w; bring another manager back, or make room on it", err)
 	}
 	return lifecycle.Outputs{}, nil

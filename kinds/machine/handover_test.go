@@ -16,6 +16,7 @@ type fleet struct {
 	names []string
 }
 
+func (fleet) UpToDate() bool                           { return false }
 func (fleet) Belongs(name string) bool                 { return name != "removed" }
 func (fleet) Follow(api.Key) (*lifecycle.Object, bool) { return nil, false }
 func (fleet) Member(name string) lifecycle.Member {

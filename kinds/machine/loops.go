@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
@@ -40,22 +39,13 @@ func Kind() lifecycle.Kind {
 	}
 }
 
-// derive adds the routes only while a peer of an earlier release expects them among the reads of the step routes. Each join and each
-// move of a pod then makes every machine write a result. Otherwise the engine passes them to the step as it runs it.
+// derive leaves out the routes, which the engine passes to their step as it runs it. As derived reads, each join and each move of
+// a pod would make every machine write a result.
 func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	derived := api.Fields{}
 	maps.Copy(derived, deriveListing(o, c))
 	maps.Copy(derived, deriveHandover(o, c))
 	maps.Copy(derived, deriveEncrypts(o, c))
-	if features.Behind(c, features.Scale) == "" {
-		return derived
-	}
-
-	routes := c.Routes(o.Key.Name)
-	if len(derived) == 0 {
-		return routes // without a copy
-	}
-	maps.Copy(derived, routes)
 	return derived
 }
 
@@ -75,13 +65,13 @@ func inventory() lifecycle.Loop {
 				maintenance.FieldSeenAddress, maintenance.FieldLackedSitePort,
 			},
 			Timeout: 10 * time.Second,
-			Do:      stephost.Do(probe),
+			Do:      host.Do(probe),
 			Expect:  probed,
 		}},
 	}
 }
 
-func probe(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	inv, err := h.Facts().Probe(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the machine's inventory: %w", err)
@@ -159,12 +149,12 @@ func runtime() lifecycle.Loop {
 			Outputs: []string{"status.runtime", "status.runtimes", "status.fault"},
 			Timeout: 30 * time.Second,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:      stephost.Do(checkRuntime),
+			Do:      host.Do(checkRuntime),
 		}},
 	}
 }
 
-func checkRuntime(ctx context.Context, h stephost.Host, _ lifecycle.Inputs) (lifecycle.Outputs, error) {
+func checkRuntime(ctx context.Context, h host.Host, _ lifecycle.Inputs) (lifecycle.Outputs, error) {
 	facts, err := h.Facts().Runtime(ctx)
 	if err != nil {
 		return nil, &lifecycle.Error{Code: api.RuntimeUnavailable, Message: err.Error(), Outputs: lifecycle.Outputs{"status.fault": api.Str(err.Error())}}
@@ -188,12 +178,12 @@ func routes() lifecycle.Loop {
 			Reads:   []string{"status.address", "status.wireguard", "cluster.routes"},
 			Outputs: []string{"status.prefix", "status.routes"},
 			Timeout: 30 * time.Second,
-			Do:      stephost.Do(route),
+			Do:      host.Do(route),
 		}},
 	}
 }
 
-func route(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	plan := host.RoutePlan{Own: h.Facts().OwnPrefix()}
 	tunnelled := in.Fields.String("status.wireguard.key") != ""
 	machines := in.Fields.Keys("cluster.routes")

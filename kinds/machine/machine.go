@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/maintenance"
 )
 
@@ -43,7 +42,7 @@ var table = api.Table{
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady, api.TargetDrained},
 			Doc: "The machine's target. `peer machine drain` and `resume` write it. A drained machine runs no pods and accepts none."},
-		{Path: FieldEvict, Type: api.TypeBool, Computed: "false", Since: features.Maintenance,
+		{Path: FieldEvict, Type: api.TypeBool, Computed: "false",
 			Doc: "Whether a drain also moves the pods that have onLoss: wait and write to a directory of the machine. Otherwise they stop. " +
 				"`peer machine drain --evict` and `peer leave` write it."},
 		{Path: "lifecycle.from", Type: api.TypeString,

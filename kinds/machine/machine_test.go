@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 )
@@ -51,7 +50,7 @@ func TestTunnelEnd(t *testing.T) {
 		if fields != "" {
 			in = kindtest.Inputs(api.Fields{"spec.wireguard": fields})
 		}
-		out, err := tunnelEnd(context.Background(), stephost.Adapt(fake), in)
+		out, err := tunnelEnd(context.Background(), fake, in)
 		if err != nil || out["status.wireguard.key"] != `"K="` || out["status.wireguard.port"] != "51820" || out["status.wireguard.mtu"] != "1420" {
 			t.Errorf("got %v, %v", out, err)
 		}
@@ -64,14 +63,14 @@ func TestTunnelEnd(t *testing.T) {
 		}
 	}
 	fake.end = host.TunnelEnd{}
-	if out, err := tunnelEnd(context.Background(), stephost.Adapt(fake), kindtest.Inputs(api.Fields{})); err != nil || len(out) != 0 {
+	if out, err := tunnelEnd(context.Background(), fake, kindtest.Inputs(api.Fields{})); err != nil || len(out) != 0 {
 		t.Errorf("a machine without a device tells %v (%v)", out, err)
 	}
 	fake.err = errors.New("no device")
-	if _, err := tunnelEnd(context.Background(), stephost.Adapt(fake), kindtest.Inputs(api.Fields{})); !errors.Is(err, fake.err) {
+	if _, err := tunnelEnd(context.Background(), fake, kindtest.Inputs(api.Fields{})); !errors.Is(err, fake.err) {
 		t.Errorf("got %v", err)
 	}
-	bare := stephost.Adapt(kindtest.NewHost())
+	bare := kindtest.NewHost()
 	if out, err := tunnelEnd(context.Background(), bare, kindtest.Inputs(api.Fields{})); err != nil || len(out) != 0 {
 		t.Errorf("a host that knows no tunnels: %v, %v", out, err)
 	}
@@ -90,7 +89,7 @@ func TestRouteByTunnel(t *testing.T) {
 		{"only this one", api.Fields{"status.wireguard.key": `"O="`, "cluster.routes.b": `["192.0.2.2","fd00::b:0:0/96"]`}, false},
 	} {
 		fake := kindtest.NewHost()
-		if _, err := route(context.Background(), stephost.Adapt(fake), kindtest.Inputs(tt.fields)); err != nil {
+		if _, err := route(context.Background(), fake, kindtest.Inputs(tt.fields)); err != nil {
 			t.Fatalf("%s: %v", tt.name, err)
 		}
 		if r := fake.Plan.Routes; len(r) != 1 || r[0].Tunnel != tt.tunnel || (len(fake.Plan.Tunnels) == 1) != tt.tunnel {
@@ -106,7 +105,7 @@ func TestRouteByTunnel(t *testing.T) {
 }
 func TestRoute(t *testing.T) {
 	fake := kindtest.NewHost()
-	out, err := route(context.Background(), stephost.Adapt(fake), kindtest.Inputs(api.Fields{
+	out, err := route(context.Background(), fake, kindtest.Inputs(api.Fields{
 		"cluster.routes.c": `["192.0.2.3","fd00::c:0:0/96"]`, "cluster.routes.b": `["192.0.2.2","fd00::a:0:7/128","fd00::b:0:0/96"]`,
 	}))
 	if err != nil || out["status.routes"] != "2" || out["status.prefix"] != `"fd00::a:0:0/96"` {
@@ -122,7 +121,7 @@ func TestRoute(t *testing.T) {
 	}
 	for _, bad := range []string{`["192.0.2.2","wireguard:K="]`, `["192.0.2.2","wireguard::1"]`, `{}`, `["here","fd00::/96"]`, `["192.0.2.2","there"]`, `[]`} {
 		in := kindtest.Inputs(api.Fields{"cluster.routes.b": bad, "cluster.routes.c": `["192.0.2.3","fd00::c:0:0/96"]`})
-		_, err := route(context.Background(), stephost.Adapt(fake), in)
+		_, err := route(context.Background(), fake, in)
 		if r := fake.Plan.Routes; err != nil || len(r) != 1 || r[0].Machine != "c" {
 			t.Errorf("b says that its routes are %s: got %+v (%v), want the route to c", bad, r, err)
 		}

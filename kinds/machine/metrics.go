@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/routing"
-	"starling.dev/starling/kinds/features"
 )
 
 const (
@@ -19,13 +18,13 @@ const (
 )
 
 var metricsFields = []api.Field{
-	{Path: fieldMetricsAllow, Type: api.TypeStrings, Since: features.Operations,
+	{Path: fieldMetricsAllow, Type: api.TypeStrings,
 		Doc: "Who may read the metrics of all namespaces over HTTP: addresses, ranges, and namespace/NAME for the pods of a namespace. " +
 			"Without any, the port is closed. " +
 			"A range admits neither a machine's address nor one that a pod may have, including 10.63.0.0/16 and the aliases " +
 			"(usually 172.16.0.0/16); name such a reader by its address. A range with another address of a machine admits that " +
 			"machine's pods. In the network mode cloud, use no range that holds the addresses of pods."},
-	{Path: fieldMetricsPort, Type: api.TypePort, Since: features.Operations, Computed: "7948",
+	{Path: fieldMetricsPort, Type: api.TypePort, Computed: "7948",
 		Doc: "The TCP port for metrics. It is open only while allow has an entry. " +
 			"Its path /discover/pods takes ?port=NAME and ?namespace=NAME, and leaves out pods that may sleep. Discovered targets " +
 			"have their labels as `__meta_starling_label_NAME`."},

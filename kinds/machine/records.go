@@ -8,8 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/spec/lookup"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 )
@@ -30,11 +28,11 @@ const (
 )
 
 var recordFields = []api.Field{
-	{Path: maintenance.FieldPublic, Type: api.TypeStrings, Since: features.Failover,
+	{Path: maintenance.FieldPublic, Type: api.TypeStrings,
 		Computed: "its own public address of each IP family, or else the one at which managers see it through a NAT",
 		Doc: "The addresses that the DNS records of sites get for this machine. They may be private. A machine with the rank member " +
 			"is in the records only with this field."},
-	{Path: FieldIgnoreDNS, Type: api.TypeBool, Computed: "false", Since: features.Failover,
+	{Path: FieldIgnoreDNS, Type: api.TypeBool, Computed: "false",
 		Doc: "Whether a drain ends while the DNS records of sites may still lead to the machine. `peer machine drain --ignore-dns` writes it. " +
 			"Otherwise a drain waits for the records that the cluster has made or adopted, for at most 1h."},
 }
@@ -96,16 +94,16 @@ func awaitUnlisted(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, er
 	return nil, &lifecycle.Pending{Message: reason}
 }
 
-var keepsRecords = lookup.Index{Name: "keeps records", Terms: func(o *lifecycle.Object) []string {
+var keepsRecords = lifecycle.Index{Name: "keeps records", Terms: func(o *lifecycle.Object) []string {
 	if o.Deleted || !o.Fields.Has(maintenance.FieldDNSProvider) {
 		return nil
 	}
 	return []string{"yes"}
 }}
 
-// deriveListing returns the reads of the step unlisted, or nil if the machine is not drained, lacks the step, or no site keeps records.
+// deriveListing returns the reads of the step unlisted, or nil if the machine is not drained, or no site keeps records.
 func deriveListing(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	if o.Fields.String("lifecycle.target") != api.TargetDrained || maintenance.PredatesRecords(o) {
+	if o.Fields.String("lifecycle.target") != api.TargetDrained {
 		return nil
 	}
 	sites := keepsRecords.Find(c, "Site", "yes")
@@ -146,10 +144,6 @@ func deriveListing(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 
 // awaits reports whether the drain of a machine still waits for a site, and schedules the end of that.
 func awaits(c lifecycle.Cluster, site *lifecycle.Object, machine string) bool {
-	if maintenance.OldExecutor(c, site.Key) != "" {
-		return false // its records don't change
-	}
-
 	began := site.Results[maintenance.StepEntrances].Outputs.Time(maintenance.DrainedSince(machine))
 	if began.IsZero() {
 		return true

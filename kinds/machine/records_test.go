@@ -59,14 +59,6 @@ func TestADrainEndsOneTTLAfterTheRecordsAreGone(t *testing.T) {
 	}
 	c.Time = kindtest.Start
 
-	c.All[1].Results["inventory"].Outputs["status.version"] = api.Str("0.1.0")
-	c.Dead["b"] = lifecycle.Member{Alive: true, Untrusted: true}
-	expect("beside an old member", api.RecordsRemain)
-	c.Dead["a"], c.Dead["b"] = lifecycle.Member{Alive: true, Untrusted: true}, lifecycle.Member{Alive: true}
-	expect("if an old manager executes the site", "drained")
-	clear(c.Dead)
-	delete(c.All[1].Results["inventory"].Outputs, "status.version")
-
 	cleared[maintenance.Until("a")] = api.Time(until)
 	expect("within the TTL", "waits")
 	if !slices.ContainsFunc(c.Wakes, until.Equal) {

@@ -18,6 +18,9 @@ import (
 // wireGuardKeySize is the size of a public key, in bytes.
 const wireGuardKeySize = 32
 
+// firstLevelWithMembers is the lowest feature level that a machine with the rank member can have.
+const firstLevelWithMembers = 5
+
 // vet implements [lifecycle.Kind.Vet]. It drops what would harm other machines if it were a lie.
 func vet(r lifecycle.Report) bool {
 	out := r.Outputs
@@ -39,7 +42,7 @@ func vet(r lifecycle.Report) bool {
 	}
 
 	if r.Step == "inventory" { // no older program can be a member, and the oldest machine decides which fields people may use
-		out[features.Field], out[digests.FieldSupported] = api.Int(max(out.Int(features.Field), features.Ranks)), "true"
+		out[features.Field], out[digests.FieldSupported] = api.Int(max(out.Int(features.Field), firstLevelWithMembers)), "true"
 	}
 
 	key, err := base64.StdEncoding.Strict().DecodeString(out.String("status.wireguard.key"))

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
@@ -44,12 +43,12 @@ func wireGuard() lifecycle.Loop {
 			Outputs: []string{"status.wireguard", fieldKeyProof},
 			Timeout: 30 * time.Second,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:      stephost.Do(tunnelEnd),
+			Do:      host.Do(tunnelEnd),
 		}},
 	}
 }
 
-func tunnelEnd(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func tunnelEnd(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	var on *bool
 	if in.Fields.Has("spec.wireguard") {
 		said := in.Fields.Bool("spec.wireguard")

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
@@ -31,7 +30,7 @@ func TestOnlyAnExemptMachineWithoutADeviceMaySendInClear(t *testing.T) {
 		in := kindtest.Inputs(deriveEncrypts(cluster.All[0], cluster))
 		in.Previous = c.previous
 
-		if _, err := tunnelEnd(t.Context(), stephost.Adapt(fake), in); err != nil || fake.exempt != c.want {
+		if _, err := tunnelEnd(t.Context(), fake, in); err != nil || fake.exempt != c.want {
 			t.Errorf("%s: exempt is %t (%v), want %t", name, fake.exempt, err, c.want)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
@@ -78,7 +77,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	}
 }
 
-var byProject = lookup.Index{Name: "projects in maintenance", Terms: func(o *lifecycle.Object) []string {
+var byProject = lifecycle.Index{Name: "projects in maintenance", Terms: func(o *lifecycle.Object) []string {
 	if o.Deleted {
 		return nil
 	}

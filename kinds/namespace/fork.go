@@ -6,30 +6,29 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/fork"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
 var forkFields = []api.Field{
-	{Path: fork.FieldSource, Type: api.TypeString, Since: features.Forks,
+	{Path: fork.FieldSource, Type: api.TypeString,
 		Doc: "The project that the fork is a copy of."},
-	{Path: fork.FieldHosts, Type: api.TypeStrings, Since: features.Forks,
+	{Path: fork.FieldHosts, Type: api.TypeStrings,
 		Doc: "The hosts of its sites, each as SOURCE-HOST=HOST. The source's host * is that of a site without hosts. A site with none " +
 			"of these is left out, unless it is internal."},
-	{Path: fork.FieldPublic, Type: api.TypeBool, Since: features.Forks,
+	{Path: fork.FieldPublic, Type: api.TypeBool,
 		Doc: "Whether its sites admit visitors without the password of the user " + fork.LoginUser + " in the secret " +
 			fork.LoginSecret + ". That password replaces the site's own auth.basic; a route keeps its own."},
-	{Path: fork.FieldAllow, Type: api.TypeStrings, Since: features.Forks,
+	{Path: fork.FieldAllow, Type: api.TypeStrings,
 		Doc: "The destinations that its pods may reach: hosts, also as *.example.com or *, addresses, ranges, and project/NAME, each " +
 			"with an optional :PORT. Only the hosts resolve outside the cluster. A host opens the addresses that a pod has looked up " +
 			"for it, with all else that they serve. Each stays open for at least an hour, or until the peer restarts; while that is " +
 			"away, no such name resolves. A machine keeps at most 1024 of them open for a fork. No range leads to pods, but one with a " +
 			"machine's address leads to its sites and published ports. Allows still apply."},
-	{Path: fork.FieldSleep, Type: api.TypeDuration, Since: features.Forks,
+	{Path: fork.FieldSleep, Type: api.TypeDuration,
 		Doc: "The spec.sleep of its deployments that have ports, and none of their own."},
-	{Path: fork.FieldLifetime, Type: api.TypeDuration, Since: features.Forks,
+	{Path: fork.FieldLifetime, Type: api.TypeDuration,
 		Doc: "How long it lasts after the last apply, deploy or `peer fork`."},
-	{Path: fork.FieldEnds, Type: api.TypeTime, Since: features.Forks,
+	{Path: fork.FieldEnds, Type: api.TypeTime,
 		Doc: "When it is deleted with its data. That follows the clock of the first voter. It needs a majority of the voters, and so does " +
 			"`peer fork` when it moves or removes the end. A fork whose name an ordinary project has got too, as in a partition, stays."},
 }

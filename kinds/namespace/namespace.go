@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
@@ -39,22 +38,22 @@ var table = api.Table{
 	Doc: "A Namespace sets limits for the objects in the namespace of its name. A namespace exists without one, as soon as an " +
 		"object names it. Deleting a Namespace removes only the limits.",
 	Fields: slices.Concat([]api.Field{
-		{Path: "spec.quota.cpu", Type: api.TypeCPU, Since: features.Access,
+		{Path: "spec.quota.cpu", Type: api.TypeCPU,
 			Doc: "The cores that all pods together may have as limits. Each container then needs resources.cpu."},
-		{Path: "spec.quota.memory", Type: api.TypeBytes, Since: features.Access,
+		{Path: "spec.quota.memory", Type: api.TypeBytes,
 			Doc: "The memory that all pods together may have as limits. Each container then needs resources.memory."},
-		{Path: "spec.quota.disk", Type: api.TypeBytes, Since: features.Access,
+		{Path: "spec.quota.disk", Type: api.TypeBytes,
 			Doc: "The total size of the volumes and their copies. Each volume then needs a size. " +
 				"Snapshots and deleted volumes don't count."},
-		{Path: "spec.quota.pods", Type: api.TypeInt, Since: features.Access,
+		{Path: "spec.quota.pods", Type: api.TypeInt,
 			Doc: "The number of pods."},
-		{Path: "spec.defaults.cpu", Type: api.TypeCPU, Since: features.Access,
+		{Path: "spec.defaults.cpu", Type: api.TypeCPU,
 			Doc: "The resources.cpu of a container that is applied without one."},
-		{Path: "spec.defaults.memory", Type: api.TypeBytes, Since: features.Access,
+		{Path: "spec.defaults.memory", Type: api.TypeBytes,
 			Doc: "The resources.memory of a container that is applied without one."},
-		{Path: selector.FieldRequire + ".*", Type: api.TypeString, Since: features.Ranks,
+		{Path: selector.FieldRequire + ".*", Type: api.TypeString,
 			Doc: "The value that this label of the machine must have."},
-		{Path: selector.FieldManagersOnly, Type: api.TypeBool, Since: features.Ranks,
+		{Path: selector.FieldManagersOnly, Type: api.TypeBool,
 			Doc: "Rules out the machines with the rank member."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},

@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
@@ -77,7 +76,7 @@ type ledger struct {
 	pods    map[string][]*lifecycle.Object
 }
 
-var byNamespace = lookup.Index{Name: "namespaces", Terms: func(o *lifecycle.Object) []string { return []string{o.Key.Namespace} }}
+var byNamespace = lifecycle.Index{Name: "namespaces", Terms: func(o *lifecycle.Object) []string { return []string{o.Key.Namespace} }}
 
 func newLedger(c lifecycle.Cluster, namespace string) ledger {
 	l := ledger{cluster: c, pods: map[string][]*lifecycle.Object{}}

@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 )
 
@@ -22,7 +21,7 @@ const (
 )
 
 var accessFields = []api.Field{
-	{Path: FieldAccess, Type: api.TypeString, Since: features.Access,
+	{Path: FieldAccess, Type: api.TypeString,
 		Enum: []string{AccessViewer, AccessOperator, AccessClusterViewer, AccessClusterAdmin},
 		Doc: "Gives the containers a socket at " + host.APIDir + "/peer.sock, through which they call the cluster with this role. viewer " +
 			"and operator are limited to the pod's namespace. Without it, they have no access. A change restarts the containers, " +

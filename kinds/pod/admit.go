@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/secretname"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
@@ -136,7 +135,7 @@ func rotatedPasswords(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 
 	for _, name := range slices.Sorted(maps.Keys(d.Kinds)) {
 		kind := d.Kinds[name]
-		for _, o := range lookup.PossibleUsers(d.Cluster, &kind, r.Key) {
+		for _, o := range lifecycle.PossibleUsers(d.Cluster, &kind, r.Key) {
 			if HasVolumes(o.Fields) && len(kind.Uses(o.Fields, r.Key, changed)) > 0 {
 				list = append(list, fmt.Sprintf("%s has data, and uses a password of %s that changes; %s", o.Key, r.Key, keepsPassword))
 			}

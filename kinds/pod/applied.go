@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
@@ -17,7 +17,7 @@ import (
 const fieldApplied = "status.loops." + LoopContainer + ".applied"
 
 // apply runs the containers, and records the edits for the pod's parent. The pods of jobs don't roll out.
-func apply(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func apply(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	wakeDependencies(ctx, h, in)
 
 	out, err := start(ctx, h, in)

@@ -8,17 +8,16 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/features"
 )
 
 var attributeFields = []api.Field{
-	{Path: "spec.containers.*.mounts.*.attributes", Type: api.TypeStrings, Since: features.Docker,
+	{Path: "spec.containers.*.mounts.*.attributes", Type: api.TypeStrings,
 		Computed: "0644 or 0755, and root, or in a volume the container's user",
 		Doc: `Modes and owners of the files of a config or secret, as in "0600 1000:1000 key". ` +
 			`"0755 0:0 spool/" adds a directory, and "0777 0:0 current -> v2" a link. ` +
 			`"0750 999:999 ./" is the mount's own directory, also that of a new volume. ` +
 			"An archive may list more in its file " + config.AttributesFile + ", in JSON."},
-	{Path: "spec.containers.*.mounts.*.options", Type: api.TypeStrings, Since: features.Docker,
+	{Path: "spec.containers.*.mounts.*.options", Type: api.TypeStrings,
 		Doc: "Mount options. A tmpfs takes noexec, ro, mode=0700, uid=1000 and gid=1000. A share takes those of the kernel's client."},
 }
 

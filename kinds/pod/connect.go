@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -56,13 +55,13 @@ func networking() lifecycle.Loop {
 			Outputs:  codec.Paths[networkOutputs](),
 			Portable: []string{"status.network.hostPorts", connectedRanges},
 			Timeout:  30 * time.Second,
-			Do:       stephost.Do(attach),
-			Undo:     stephost.Undo(detach),
+			Do:       host.Do(attach),
+			Undo:     host.Undo(detach),
 		}},
 	}
 }
 
-func attach(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[networkReads](in.Fields)
 	address, err := netip.ParseAddr(r.Address)
 	if err != nil {
@@ -102,6 +101,6 @@ func attachFailure(err error, machine string) error {
 	return fmt.Errorf("connect the pod on %s: %w", machine, err)
 }
 
-func detach(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
+func detach(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
 	return h.Network().Detach(ctx, in.ID)
 }

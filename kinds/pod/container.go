@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -31,8 +30,8 @@ func container() lifecycle.Loop {
 			Portable: []string{"status.containers", "status.running", "status.mounted", "status.setting", "status.confidential"},
 			Timeout:  2 * time.Minute,
 			Retry:    lifecycle.Retry{Base: time.Second, Max: time.Minute},
-			Do:       stephost.Do(apply),
-			Undo:     stephost.Undo(stop),
+			Do:       host.Do(apply),
+			Undo:     host.Undo(stop),
 			Expect:   started,
 
 			UntilStalled: true, // a machine starts only a few containers at once, and the wait for a turn must not count
@@ -41,7 +40,7 @@ func container() lifecycle.Loop {
 }
 
 // start carries out the action that [decideStart] chooses.
-func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[containerReads](in.Fields)
 	switch decideStart(startStateOf(ctx, h, in, r)) {
 	case haltForRestore:
@@ -69,13 +68,13 @@ func start(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle
 	return ensureContainers(ctx, h, in, r)
 }
 
-func startStateOf(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) startState {
+func startStateOf(ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads) startState {
 	last, hasTicket := codec.Decode[containerOutputs](in.Previous), r.Spec.Parent().HasTicket()
 	_, exit := FailedExit(in.Previous)
 	isHere := func(container string) bool { return h.HasContainer(ctx, in.ID, container) }
 	return startState{
 		Restoring: r.Restore.Pending(), Done: in.Done, Ended: last.ended(r.Spec),
-		HasVolumes: len(r.Volumes) > 0, HasTicket: hasTicket, CanRedeem: h.Has(stephost.Leases),
+		HasVolumes: len(r.Volumes) > 0, HasTicket: hasTicket,
 		SettingChanged:   hasTicket && len(in.Previous) > 0 && last.Setting != setting(h, in.Fields),
 		RefusedElsewhere: hasTicket && exit == ExitUnknown && slices.ContainsFunc(r.Spec.Containers().Keys(), isHere),
 		HasCompleted:     last.Completed != "" && last.Completed == versionOfReads(in),
@@ -86,7 +85,7 @@ func startStateOf(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r c
 func versionOfReads(in lifecycle.Inputs) string { return config.Version(fmt.Sprint(in.Fields)) }
 
 // returnToCompleted carries out [stayCompleted]. The pod keeps its logs and the files of its images' volumes.
-func returnToCompleted(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
+func returnToCompleted(ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
 	box := sandbox(in.Key, in.ID, r, netstack.MachineAddress(h.Facts().OwnPrefix()))
 	if _, err := h.Containers().Ensure(ctx, box, nil); err != nil {
 		return nil, err
@@ -105,7 +104,7 @@ func returnToCompleted(ctx context.Context, h stephost.Host, in lifecycle.Inputs
 }
 
 // ensureContainers makes the containers run with their mounts and their lease, and releases what only earlier ones used.
-func ensureContainers(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
+func ensureContainers(ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
 	specs := containerSpecs(r)
 	dirs, err := addVolumes(ctx, h, in, r, specs)
 	if err != nil {
@@ -158,7 +157,7 @@ func ensureContainers(ctx context.Context, h stephost.Host, in lifecycle.Inputs,
 
 // report returns the outputs that describe the containers and their images.
 func report(
-	ctx context.Context, h stephost.Host, in lifecycle.Inputs, spec fields.PodSpec, statuses []host.ContainerStatus,
+	ctx context.Context, h host.Host, in lifecycle.Inputs, spec fields.PodSpec, statuses []host.ContainerStatus,
 ) (out containerOutputs, err error) {
 	out = summarizeContainers(spec, statuses)
 	out.Confidential = Confidential(in.Fields, in.Previous)
@@ -189,7 +188,7 @@ func started(in lifecycle.Inputs) lifecycle.Outputs {
 	return codec.Encode(expectedContainers(fields.PodSpec(in.Fields), codec.Decode[containerOutputs](in.Previous)))
 }
 
-func stop(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
+func stop(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
 	defer unblockShares(h, in, nil)()
 	if err := h.Containers().Remove(ctx, in.ID); err != nil {
 		return err

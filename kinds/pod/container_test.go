@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 
@@ -29,7 +28,7 @@ func TestContainerSpec(t *testing.T) {
 	})
 	fields["status.images.app"], fields["status.network.namespace"] = `"sha256:1"`, `"/run/netns/id"`
 	fields["spec.containers.app.mounts.data.machine"], fields["spec.containers.app.mounts.cache.machine"] = `"/volumes/data"`, `"/volumes/cache"`
-	if _, err := start(context.Background(), stephost.Adapt(fake), kindtest.Inputs(fields)); err != nil {
+	if _, err := start(context.Background(), fake, kindtest.Inputs(fields)); err != nil {
 		t.Fatal(err)
 	}
 	want := []host.ContainerSpec{{
@@ -51,7 +50,7 @@ func TestStartTellsOfExits(t *testing.T) {
 	fake := kindtest.NewHost()
 	fake.Exits["job"] = true
 	in := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"i"`, "spec.containers.job.image": `"i"`, "spec.restart": `"never"`})
-	out, err := start(context.Background(), stephost.Adapt(fake), in)
+	out, err := start(context.Background(), fake, in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +67,7 @@ func TestErrorsSayWhere(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		part string
-		do   func(context.Context, stephost.Host, lifecycle.Inputs) (lifecycle.Outputs, error)
+		do   func(context.Context, host.Host, lifecycle.Inputs) (lifecycle.Outputs, error)
 		says string
 	}{
 		{"image", pull, "broken"},
@@ -77,7 +76,7 @@ func TestErrorsSayWhere(t *testing.T) {
 	} {
 		fake := kindtest.NewHost()
 		fake.Fails[tt.part] = broken
-		out, err := tt.do(context.Background(), stephost.Adapt(fake), kindtest.Inputs(fields))
+		out, err := tt.do(context.Background(), fake, kindtest.Inputs(fields))
 		if !errors.Is(err, broken) || !strings.Contains(err.Error(), tt.says) || out != nil {
 			t.Errorf("%s: got %v, %v; want an error with %q", tt.part, out, err, tt.says)
 		}
@@ -89,7 +88,7 @@ func TestOnlyARefreshTakesARebuiltTag(t *testing.T) {
 	in := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"shop:1"`, "lifecycle.restart": "0"})
 	run := func() string {
 		t.Helper()
-		out, err := pull(t.Context(), stephost.Adapt(h), in)
+		out, err := pull(t.Context(), h, in)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,7 +113,7 @@ func TestOnlyARefreshTakesARebuiltTag(t *testing.T) {
 // The container of an earlier revision may still run, and print the secret that it got.
 func TestPodStaysConfidential(t *testing.T) {
 	in := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"x"`, "spec.containers.app.env.A": `"${secret/a:b}"`})
-	out, err := start(context.Background(), stephost.Adapt(kindtest.NewHost()), in)
+	out, err := start(context.Background(), kindtest.NewHost(), in)
 	if err != nil || !Confidential(api.Fields{"spec.containers.app.image": `"missing"`}, out) {
 		t.Errorf("got %v, %v", out, err)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -69,8 +68,8 @@ func data() lifecycle.Loop {
 			Outputs:    codec.Paths[dataOutputs](),
 			Timeout:    time.Minute,
 			Retry:      lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:         stephost.Do(provide),
-			Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
+			Do:         host.Do(provide),
+			Undo: host.Undo(func(_ context.Context, h host.Host, in lifecycle.Inputs) error {
 				return h.Data().Prune(in.ID, nil)
 			}),
 			Expect: func(in lifecycle.Inputs) lifecycle.Outputs {
@@ -141,16 +140,13 @@ func referringEnv(c containerView) map[string]string {
 	return env
 }
 
-func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func provide(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r, last := codec.Decode[dataReads](in.Fields), codec.Decode[dataOutputs](in.Previous)
 	if r.Spec.HasOneOff() && len(last.Versions) > 0 { // other values would restart the container, and so end its command
 		return in.Previous, nil
 	}
 
 	out := provided(r)
-	if !h.Has(stephost.Data) {
-		return codec.Encode(out), nil
-	}
 
 	for _, container := range slices.Sorted(maps.Keys(out.Versions)) {
 		c, next := r.Spec.Containers().Get(container), out.Versions[container]
@@ -169,7 +165,7 @@ func provide(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecyc
 }
 
 // contentOf fetches the pinned values of a container, and returns its variables, words and files.
-func contentOf(ctx context.Context, h stephost.Host, namespace string, c containerView, words, pins []string) (host.Content, error) {
+func contentOf(ctx context.Context, h host.Host, namespace string, c containerView, words, pins []string) (host.Content, error) {
 	content := host.Content{Env: referringEnv(c), Words: map[string]string{}, Mounts: map[string]map[string]string{}}
 	values := map[use]map[string]string{}
 	for _, u := range usesWith(c, words) {
@@ -196,10 +192,7 @@ func contentOf(ctx context.Context, h stephost.Host, namespace string, c contain
 }
 
 // addData adds the mounts and the environment of the step data to the containers. It returns the data that they use.
-func addData(h stephost.Host, podID string, r containerReads, specs []host.ContainerSpec) (used []host.DataID) {
-	if !h.Has(stephost.Data) {
-		return nil
-	}
+func addData(h host.Host, podID string, r containerReads, specs []host.ContainerSpec) (used []host.DataID) {
 
 	for i := range specs {
 		c := &specs[i]

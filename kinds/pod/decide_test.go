@@ -174,17 +174,6 @@ func refusedBy(machine string, in lifecycle.Inputs) *lifecycle.Object {
 	return &lifecycle.Object{Key: in.Key, Results: map[string]lifecycle.Result{"admit": {Phase: lifecycle.PhaseFailed, Executor: machine}}}
 }
 
-func TestTheRefusalOfAnOldReleaseEndsSoon(t *testing.T) {
-	said := api.Str(refusal{rev: 3, at: kindtest.Start, reason: "refused: memory"}.String())
-	c, in := kindtest.NewCluster(), kindtest.Inputs(api.Fields{"status.refusals.a": said})
-	c.Time, in.Previous["status.machine"] = kindtest.Start.Add(refusalTTL), `"a"`
-	c.All[0].Results["inventory"].Outputs["status.version"] = `"0.1.0"`
-	c.All = append(c.All, refusedBy("a", in))
-	if out, err := schedule(c, in); err != nil || out.String("status.machine") != "a" {
-		t.Errorf("placed by %v (%v)", out, err)
-	}
-}
-
 func TestAPodMaySoonReturnToAMachineThatRefusedIt(t *testing.T) {
 	said := api.Str(refusal{rev: 3, at: kindtest.Start, reason: "refused: memory"}.String())
 	c, in := kindtest.NewCluster(), kindtest.Inputs(api.Fields{"status.refusals.a": said, "status.refusals.b": said})

@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -23,9 +22,8 @@ var inheritable = []string{"period", "timeout", "failures", "startPeriod"}
 
 var declaredFields = []api.Field{
 	{Path: "spec.containers.*.probes.*.startPeriod", Type: api.TypeDuration, Computed: "0s, or with fromImage the image's",
-		Since: features.Docker,
-		Doc:   "How long failures don't count after the container's start. It ends with the first success."},
-	{Path: "spec.containers.*.probes.*.inherit", Type: api.TypeStrings, Since: features.Docker,
+		Doc: "How long failures don't count after the container's start. It ends with the first success."},
+	{Path: "spec.containers.*.probes.*.inherit", Type: api.TypeStrings,
 		Doc: "Which of period, timeout, failures and startPeriod come from the image's HEALTHCHECK, if that sets them."},
 }
 

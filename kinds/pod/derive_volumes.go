@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/volume"
@@ -89,7 +88,7 @@ func commonHome(volumes []volume.State) string {
 
 // versionOf returns the version of a volume's data. In a plan, that includes the generation that a change of sync begins.
 func versionOf(v lifecycle.Cluster, s volume.State) string {
-	if stepview.Edited(v, s.Key) && s.Sync != s.Claim.Sync {
+	if v.Edited(s.Key) && s.Sync != s.Claim.Sync {
 		s.Claim.Generation++
 	}
 	return s.Version()
@@ -97,7 +96,7 @@ func versionOf(v lifecycle.Cluster, s volume.State) string {
 
 // leased reports whether a volume's pods need its lease. In a plan, the claim has yet to follow the spec.
 func leased(v lifecycle.Cluster, s volume.State) bool {
-	if stepview.Edited(v, s.Key) {
+	if v.Edited(s.Key) {
 		return s.Fields.String("spec.onLoss") == LossFailover
 	}
 	return s.Claim.Leased

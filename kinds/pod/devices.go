@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/device"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -18,7 +17,7 @@ import (
 const fieldCDI = "spec.containers.*.cdi"
 
 var deviceFields = []api.Field{
-	{Path: fieldCDI, Type: api.TypeStrings, Since: features.Hosting,
+	{Path: fieldCDI, Type: api.TypeStrings,
 		Doc: "GPUs and other devices from the CDI files of a machine. " +
 			"nvidia.com/gpu=0 is one by name, nvidia.com/gpu:2 the first two of a kind, and nvidia.com/gpu=all each of them. " +
 			"A kind without a vendor, as in gpu:1, means that of any one vendor, NVIDIA first. " +

@@ -15,7 +15,7 @@ const DefaultsDocker = "docker"
 const fieldDefaults = "spec.containers.*.defaults"
 
 var dockerFields = []api.Field{
-	{Path: fieldDefaults, Type: api.TypeString, Enum: []string{DefaultsDocker}, Since: features.Docker,
+	{Path: fieldDefaults, Type: api.TypeString, Enum: []string{DefaultsDocker},
 		Doc: "With docker, the container gets Docker's defaults. Its soft limit of open files is the hard one, up to 1048576. " +
 			"A new volume has the mode and owner of the image's directory, or else 0755 and root. " +
 			"The file /.dockerenv exists, and /etc/hosts also has the first label of the host name."},
@@ -23,9 +23,9 @@ var dockerFields = []api.Field{
 		Doc: "Whether the pod may go on without the files in the VOLUMEs of its images when its machine is lost, as one of several " +
 			"replicas does. Otherwise a single replica waits for that machine, whatever its onLoss. New files take up to 2s to count. " +
 			"A machine that returns sets the files aside. It has no effect on the volumes that a spec names."},
-	{Path: fieldImagePort, Type: api.TypeString, Since: features.Docker,
+	{Path: fieldImagePort, Type: api.TypeString,
 		Doc: "A name for the lowest TCP port of the image's EXPOSE. A Service's port of this name leads there."},
-	{Path: "spec.containers.*.skipEntrypoint", Type: api.TypeBool, Computed: "false", Since: features.Docker,
+	{Path: "spec.containers.*.skipEntrypoint", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether args, or else the image's default arguments, run without the image's entrypoint."},
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -15,7 +14,7 @@ import (
 const fieldExclude = "spec.exclude"
 
 var excludeFields = []api.Field{
-	{Path: fieldExclude + ".*", Type: api.TypeStrings, Since: features.Docker, Doc: "The values that the machine's label must not have."},
+	{Path: fieldExclude + ".*", Type: api.TypeStrings, Doc: "The values that the machine's label must not have."},
 }
 
 var excludeGroups = []api.Group{

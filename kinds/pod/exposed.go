@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/fields"
 )
 
@@ -21,7 +20,7 @@ const (
 )
 
 // exposedPorts returns the ports of the images of the running containers that ask for one.
-func exposedPorts(ctx context.Context, h stephost.Host, spec fields.PodSpec, running []host.ContainerStatus) (map[string]int64, error) {
+func exposedPorts(ctx context.Context, h host.Host, spec fields.PodSpec, running []host.ContainerStatus) (map[string]int64, error) {
 	ports := map[string]int64{}
 	for _, s := range running {
 		if spec.Containers().Get(s.Name).ImagePort() == "" {

@@ -3,7 +3,6 @@ package pod
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 )
 
 // FieldAlias is true in the spec of a pod that has an IPv4 alias.
@@ -100,7 +99,7 @@ var podFields = []api.Field{
 		Doc: "The value that the machine's label must have."},
 	{Path: "spec.spread", Type: api.TypeString,
 		Doc: "A label of machines, such as zone. The pods of one parent are spread evenly over its values when they are placed."},
-	{Path: fieldApart, Type: api.TypeString, Since: features.Docker,
+	{Path: fieldApart, Type: api.TypeString,
 		Doc: "The name of a group, such as etcd. The pods of a namespace with the same name never share a machine; a pod waits instead. " +
 			"Without it, pods with the same image only prefer different machines."},
 	{Path: "spec.dependsOn", Type: api.TypeStrings,
@@ -109,7 +108,7 @@ var podFields = []api.Field{
 			"while one is. KIND/NAME means the namespace default; otherwise write KIND/NAMESPACE/NAME. If they are stopped, " +
 			"deleted or drained together with the pod, their pods wait for its end: for twice its stop.grace plus 10s, or plus 3m in a " +
 			"drain. These times add up along a chain, to 10m at most."},
-	{Path: whenStarted, Type: api.TypeStrings, Since: features.Docker,
+	{Path: whenStarted, Type: api.TypeStrings,
 		Doc: "Those objects of dependsOn that need not be ready. It is enough that one of their pods runs."},
 	{Path: "spec.bindsTo", Type: api.TypeStrings,
 		Doc: "Objects that the pod starts and stops with. The pod requires them, and stops while one of them is stopped, being deleted or missing."},
@@ -120,7 +119,7 @@ var podFields = []api.Field{
 			"unready. Restarts every 2s or faster are slowed down with EntriesSpent. With on-interruption, a container that has ended by " +
 			"itself, or for lack of memory, stays down. One that went down with its machine or its lease starts again. " +
 			"An edit that returns to the version which has last succeeded does not repeat it."},
-	{Path: fieldMaxRestarts, Type: api.TypeInt, Computed: "no limit", Since: features.Hosting,
+	{Path: fieldMaxRestarts, Type: api.TypeInt, Computed: "no limit",
 		Doc: "With restart: on-failure, how often a container that has failed is started again. It then stays down. " +
 			"The count is reset when the container changes, the pod moves, its machine loses power, and after `peer restart`. " +
 			"Sidecars, and restarts by a probe, have no limit."},
@@ -150,7 +149,7 @@ var podFields = []api.Field{
 		Doc: "Whether the names of services and deployments also have IPv4 addresses in this pod, for clients without IPv6. A relay " +
 			"carries their TCP and UDP. It doesn't work with runsc or kata. The relay accepts a connection before it has reached " +
 			"the service, so a port check finds every port open. Names of single pods have no such address."},
-	{Path: FieldAlias, Type: api.TypeBool, Computed: "false", Since: features.Docker,
+	{Path: FieldAlias, Type: api.TypeBool, Computed: "false",
 		Doc: "Whether the pod has an IPv4 alias: an address of its own that means the same in all pods with an alias. It finds " +
 			"them, and their services, under such addresses. Its gateway is 192.0.0.7. Routes that a container changes stay until " +
 			"the pod stops or moves."},
@@ -161,7 +160,7 @@ var podFields = []api.Field{
 	{Path: "spec.network.publish", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether all other machines forward the pod's host ports to it while it is ready, unless they use these ports " +
 			"themselves. For IPv4 clients, they do so only while their peers run."},
-	{Path: FieldPortRanges, Type: api.TypeStrings, Since: features.Docker,
+	{Path: FieldPortRanges, Type: api.TypeStrings,
 		Doc: "Ranges of host ports: 10000-20000, or 30000-30999:10000-10999 with the pod's ports last. They don't answer at localhost."},
 	{Path: "spec.network.interfaces.*.attach", Type: api.TypeString, Required: true,
 		Doc: "A link of the pod's machine. If it is a bridge, the pod becomes a port of it. On any other link the pod gets a " +

@@ -117,8 +117,6 @@ func (f forecast) whyNoStandIn(o *lifecycle.Object) string {
 		return "it moves with its volumes"
 	case !ok:
 		return "it belongs to no deployment"
-	case !maintenance.Supported(f.c):
-		return "all pods move at once until each machine is upgraded"
 	case len(TiedBy(o.Fields)) > 0:
 		return "an additional pod would lack its data"
 	case fields.PodSpec(o.Fields).OnLoss() == LossFailover:

@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 )
 
@@ -27,15 +26,15 @@ var hookFields = slices.Concat(fieldsOfHook(groupPostStart+".*", "1m"), fieldsOf
 
 func fieldsOfHook(at, timeout string) []api.Field {
 	return []api.Field{
-		{Path: at + ".command", Type: api.TypeStrings, Required: true, Since: features.Projects,
+		{Path: at + ".command", Type: api.TypeStrings, Required: true,
 			Doc: "The program and its arguments. No shell reads them. They may have references, like the container's env."},
-		{Path: at + ".user", Type: api.TypeString, Since: features.Projects,
+		{Path: at + ".user", Type: api.TypeString,
 			Doc: "The user that runs the command, as USER or USER:GROUP. By default, the container's."},
-		{Path: at + ".workdir", Type: api.TypeString, Since: features.Projects,
+		{Path: at + ".workdir", Type: api.TypeString,
 			Doc: "The working directory of the command. By default, the container's."},
-		{Path: at + ".env.*", Type: api.TypeString, Since: features.Projects,
+		{Path: at + ".env.*", Type: api.TypeString,
 			Doc: "The value of one variable. It may have references, like one of the container."},
-		{Path: at + ".timeout", Type: api.TypeDuration, Computed: timeout, Since: features.Projects,
+		{Path: at + ".timeout", Type: api.TypeDuration, Computed: timeout,
 			Doc: "How long the command may run. It is then killed, and has failed."},
 	}
 }

@@ -94,7 +94,7 @@ func portHolders(
 	if len(byPods) == 0 {
 		return holders
 	}
-	for o := range lifecycle.Find(v, "Pod", func(o lifecycle.Outline) bool { return o.Key != pod && o.Machine == machine }) {
+	for o := range v.Find("Pod", func(o lifecycle.Outline) bool { return o.Key != pod && o.Machine == machine }) {
 		for _, p := range HostPorts(o.Fields) {
 			if byPods[p.Host] {
 				delete(byPods, p.Host)

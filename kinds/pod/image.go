@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
@@ -67,7 +67,7 @@ func image() lifecycle.Loop {
 			Where:    lifecycle.OnMachine,
 			Reads:    codec.Paths[imageReads]("spec.containers.*.image", "spec.containers.*.refresh", update.Images+".*"),
 			Outputs:  codec.Paths[imageOutputs](),
-			Do:       stephost.Do(pull),
+			Do:       host.Do(pull),
 			Expect:   expectedImages,
 			Lasting:  true, // a start keeps the digests
 
@@ -79,7 +79,7 @@ func image() lifecycle.Loop {
 	}
 }
 
-func pull(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r, last := codec.Decode[imageReads](in.Fields), codec.Decode[imageOutputs](in.Previous)
 	states := imageStates(r, last)
 
@@ -103,7 +103,7 @@ func pull(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.
 
 // digestToKeep is like knownDigest, but also consults the machine's note. The last result may be lost while the container still
 // runs, or replaced by that of a machine that has resolved the tag during a partition.
-func digestToKeep(ctx context.Context, h stephost.Host, podID string, s imageState) string {
+func digestToKeep(ctx context.Context, h host.Host, podID string, s imageState) string {
 	known := s.knownDigest()
 	if s.Restored != "" {
 		return known
@@ -143,10 +143,10 @@ func pullFailure(ref string, err error) error {
 	return err
 }
 
-// fetchImage makes an image available, and returns its digest. stale is as for [host.Refresher].
-func fetchImage(ctx context.Context, h stephost.Host, p pullPlan) (digest, stale string, err error) {
+// fetchImage makes an image available, and returns its digest. stale is as for [host.Images.Refresh].
+func fetchImage(ctx context.Context, h host.Host, p pullPlan) (digest, stale string, err error) {
 	if p.AskRegistry {
-		return h.Refresh(ctx, p.Ref)
+		return h.Images().Refresh(ctx, p.Ref)
 	}
 	digest, err = h.Images().Ensure(ctx, p.Ref)
 	return digest, p.Stale, err

@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -261,14 +260,14 @@ func imageVolumes() lifecycle.Step {
 		Reads:      codec.Paths[imageVolumesReads](),
 		Outputs:    codec.Paths[imageVolumesOutputs](),
 		Timeout:    time.Hour, // another file system takes a copy
-		Do:         stephost.Do(keepImageVolumes),
-		Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
+		Do:         host.Do(keepImageVolumes),
+		Undo: host.Undo(func(_ context.Context, h host.Host, in lifecycle.Inputs) error {
 			return h.RemoveImageVolumes(in.ID)
 		}),
 	}
 }
 
-func keepImageVolumes(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func keepImageVolumes(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	held := codec.Decode[heldImageVolume](in.Fields)
 	if held.Name == "" {
 		return codec.Encode(imageVolumesOutputs{Found: h.HasImageVolumes(in.ID)}), nil

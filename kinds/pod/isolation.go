@@ -37,7 +37,7 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.privileged", Type: api.TypeBool, Computed: "false",
 		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the " +
 			"cluster. It has no AppArmor profile. Nor has one that adds SYS_ADMIN or ALL, or has host: [pid]."},
-	{Path: "spec.containers.*.security.noNetwork", Type: api.TypeBool, Computed: "false", Since: features.Docker,
+	{Path: "spec.containers.*.security.noNetwork", Type: api.TypeBool, Computed: "false",
 		Doc: "Gives the container only a loopback interface of its own, instead of the pod's network."},
 	{Path: "spec.containers.*.reaper", Type: api.TypeBool, Computed: "false",
 		Doc: "Runs the program under a first process that passes signals on and collects orphans. Its memory counts as the container's."},
@@ -64,7 +64,7 @@ var isolationFields = []api.Field{
 		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
 		Doc: "The host name in the containers. Other pods don't know it."},
-	{Path: FieldMachineNames, Type: api.TypeBool, Computed: "false", Since: features.Docker,
+	{Path: FieldMachineNames, Type: api.TypeBool, Computed: "false",
 		Doc: "Whether a pod in its machine's network has the machine's names. " +
 			"It gets copies of /etc/hosts and /etc/resolv.conf, and without spec.hostname the machine's host name."},
 	{Path: "spec.extraHosts.*", Type: api.TypeStrings,

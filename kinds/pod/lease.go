@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -20,12 +20,9 @@ const FenceVariable = "STARLING_FENCE"
 
 // hold returns the fencing number for the pod's containers, and guards them. If the pod needs no
 // lease, hold returns "" and removes the guard that it may have from before.
-func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads) (string, error) {
+func hold(ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads) (string, error) {
 	if r.Spec.OnLoss() != LossFailover && len(r.Leases) == 0 {
 		return "", h.Leases().Drop(in.ID)
-	}
-	if !h.Has(stephost.Leases) {
-		return "", fmt.Errorf("start %s: %w", in.Key, stephost.ErrNoLeases)
 	}
 	l, err := h.Leases().Hold(ctx, in.ID)
 	if err != nil {
@@ -69,6 +66,6 @@ func ResultUnknown(o *lifecycle.Object) bool {
 
 // setting identifies the machine and the data with which a pod runs. If that changes, its containers would start again.
 // The prefix tells a machine from an earlier one of its name. The hash is stored, so it has to stay one of the flat fields.
-func setting(h stephost.Host, reads api.Fields) string {
+func setting(h host.Host, reads api.Fields) string {
 	return config.Version(fmt.Sprint(h.Facts().OwnPrefix(), reads.Sub("status.volumes"), reads.Sub("status.leases")))
 }

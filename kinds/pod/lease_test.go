@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/kindtest"
 )
 
@@ -37,10 +36,10 @@ func TestGuardEndsWithTheNeedForIt(t *testing.T) {
 	free := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"x"`, "spec.onLoss": api.Str(LossReplace)})
 	h := guardedHost{kindtest.NewHost(), map[string]bool{}}
 	for _, end := range []func() error{
-		func() error { _, err := start(context.Background(), stephost.Adapt(h), free); return err },
-		func() error { return stop(context.Background(), stephost.Adapt(h), free) },
+		func() error { _, err := start(context.Background(), h, free); return err },
+		func() error { return stop(context.Background(), h, free) },
 	} {
-		if _, err := start(context.Background(), stephost.Adapt(h), leased); err != nil || !h.guarded[leased.ID] {
+		if _, err := start(context.Background(), h, leased); err != nil || !h.guarded[leased.ID] {
 			t.Fatalf("a leased pod is not guarded: %v", err)
 		}
 		if err := end(); err != nil || h.guarded[leased.ID] {
@@ -55,7 +54,7 @@ func (h guardedHost) Await(context.Context, string) (host.Lease, error) { return
 func TestJobDoesNotStartOnAnotherMachineOfTheSameName(t *testing.T) {
 	in := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"x"`, FieldTicket: `"rev1-0"`})
 	in.Done, in.Previous = true, api.Fields{"status.running": "true", "status.setting": `"of the old machine"`}
-	out, err := start(context.Background(), stephost.Adapt(guardedHost{kindtest.NewHost(), map[string]bool{}}), in)
+	out, err := start(context.Background(), guardedHost{kindtest.NewHost(), map[string]bool{}}, in)
 	if _, code := FailedExit(out); code != ExitUnknown {
 		t.Errorf("got %v, %v", out, err)
 	}

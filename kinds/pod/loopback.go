@@ -4,12 +4,11 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
 )
 
 // loopbackFields are read by no step, so a port that is taken keeps no pod from running.
 var loopbackFields = []api.Field{
-	{Path: "spec.containers.*.loopbackPorts.*", Type: api.TypePort, Since: features.Hosting,
+	{Path: "spec.containers.*.loopbackPorts.*", Type: api.TypePort,
 		Doc: "A port at 127.0.0.1 of the pod's machine that leads to the container's port of this name; see spec.protocols. If it is " +
 			"taken, the pod runs without it. It opens once no other program has listened on it for a minute. A host port takes it " +
 			"over. Listing a port that another namespace lists, here or in hostPorts, needs the role privileged. Connections end " +

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
@@ -57,9 +56,8 @@ func (r placementRequest) validRefusals(v lifecycle.View, ports []uint16) map[st
 // keepsChecking reports whether the machine that a pod stays on will withdraw its refusal when it has room, although the pod has no place.
 func (r placementRequest) keepsChecking(v lifecycle.View, machine string) bool {
 	pod, isPod := peek(v, r.Key)
-	m, isMachine := v.Cluster().Object(api.Key{Kind: "Machine", Name: machine})
-	return isPod && isMachine && r.hasItsVolumes() && pod.Results["admit"].Executor == machine &&
-		!features.Lacks(m.Select("status.version", features.Field), features.Traffic) // some earlier releases don't
+	_, isMachine := v.Cluster().Object(api.Key{Kind: "Machine", Name: machine})
+	return isPod && isMachine && r.hasItsVolumes() && pod.Results["admit"].Executor == machine
 }
 
 // machines returns the machines that a pod could run on, and adds to its need the objections to them.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
@@ -95,13 +94,12 @@ func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 		return objectsStatus{Met: true}.outputs(), nil
 	}
 
-	others := stepview.Others(v)
 	for _, key := range Required(in.Fields) {
-		s := others.Standing(key)
+		s := v.Standing(key)
 		if s.Up || hasStarted(v, r.Spec, key) {
 			continue
 		}
-		code, message := unmet(others, requirer(v, in.Key), key, s)
+		code, message := unmet(v, requirer(v, in.Key), key, s)
 		return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: objectsStatus{Waits: key}.outputs()}
 	}
 	return objectsStatus{Met: true}.outputs(), nil
@@ -109,7 +107,7 @@ func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 
 // hasStarted reports whether a required object runs, and that is enough.
 func hasStarted(v lifecycle.View, spec fields.PodSpec, key string) bool {
-	return slices.Contains(spec.WhenStarted(), key) && stepview.Started(v, key)
+	return slices.Contains(spec.WhenStarted(), key) && v.Started(key)
 }
 
 // requirer returns the object whose requirements a pod has, and that others may wait for: its parent, or else the pod.

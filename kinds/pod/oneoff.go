@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/sched"
 )
@@ -19,13 +18,13 @@ const FieldOneOff = "spec.oneOff"
 const FieldOneOffPins = "spec.oneOffPins"
 
 var oneOffFields = []api.Field{
-	{Path: FieldOneOff, Type: api.TypeString, Since: features.Projects,
+	{Path: FieldOneOff, Type: api.TypeString,
 		Doc: "Marks the pod of `peer run --like`, and names the machine that took that command. The pod is deleted when the command " +
 			"or its connection ends, when that machine has been silent for 30s, or when the pod has to leave its own machine. Its " +
 			"container waits instead of running its program, and keeps the configs and secrets that it has started with. At a stop, " +
 			"the command gets SIGTERM and stop.grace, unless it shares the machine's processes. No Service selects the pod, and it " +
 			"neither moves a volume nor keeps one from moving."},
-	{Path: FieldOneOffPins, Type: api.TypeStrings, Since: features.Projects,
+	{Path: FieldOneOffPins, Type: api.TypeStrings,
 		Doc: "The versions of the configs and secrets of a one-off pod. `peer run --like` copies them from spec.parent.pins of the " +
 			"app's pod, which has earlier ones after a failed rollout."},
 }

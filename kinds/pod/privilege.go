@@ -7,11 +7,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
-var byHostPort = lookup.Index{Name: "host ports", Terms: func(o *lifecycle.Object) []string {
+var byHostPort = lifecycle.Index{Name: "host ports", Terms: func(o *lifecycle.Object) []string {
 	if !HasHostPorts(o.Fields) && len(LoopbackPorts(o.Fields)) == 0 {
 		return nil
 	}

@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -80,7 +79,7 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	if !r.Status.Running() {
 		return notReady(r.whyNotRunning(reports))
 	}
-	if stepview.Lapsed(v, in.ID) {
+	if v.Lapsed(in.ID) {
 		return notReady(waitError(api.NoMajority, fmt.Sprintf(frozenMessage, in.Machine, host.LongestFreeze)))
 	}
 	if err := r.checkProbes(slices.Sorted(maps.Keys(r.Probed)), reports); err != nil {

@@ -4,15 +4,14 @@ import (
 	"cmp"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
 var reservationFields = []api.Field{
-	{Path: "spec.containers.*.resources.reserve.cpu", Type: api.TypeCPU, Computed: "resources.cpu", Since: features.Hosting,
+	{Path: "spec.containers.*.resources.reserve.cpu", Type: api.TypeCPU, Computed: "resources.cpu",
 		Doc: "The cores that are reserved for the container. They are also its weight on a busy machine. None, or less than 50m, weighs " +
 			"as much as 50m."},
-	{Path: "spec.containers.*.resources.reserve.memory", Type: api.TypeBytes, Computed: "resources.memory", Since: features.Hosting,
+	{Path: "spec.containers.*.resources.reserve.memory", Type: api.TypeBytes, Computed: "resources.memory",
 		Doc: "The memory that is reserved for the container. " +
 			"When the machine runs out of memory, the kernel prefers to kill it over one that has reserved its whole limit. " +
 			"If the pods stall before that, the peer kills the container that is furthest above its reservation."},

@@ -3,7 +3,7 @@ package pod
 import (
 	"context"
 
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/volume"
@@ -13,7 +13,7 @@ import (
 var fieldRestore, fieldHalted = volume.RestoreFields(LoopContainer)
 
 // halt stops the containers for a restore. It always returns an error, which confirms the restore if they have stopped.
-func halt(ctx context.Context, h stephost.Host, in lifecycle.Inputs, restore workload.Restore) error {
+func halt(ctx context.Context, h host.Host, in lifecycle.Inputs, restore workload.Restore) error {
 	if err := stop(ctx, h, in); err != nil {
 		return err
 	}

@@ -14,9 +14,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -38,12 +36,12 @@ const (
 )
 
 var shareFields = []api.Field{
-	{Path: "spec.containers.*.mounts.*.share", Type: api.TypeString, Since: features.Data,
+	{Path: "spec.containers.*.mounts.*.share", Type: api.TypeString,
 		Doc: "A directory of a file server, instead of a volume: nfs://HOST/PATH or smb://HOST/SHARE. The pod's machine mounts it. " +
 			"It ties the pod to no machine, and is never copied, backed up, rolled back or deleted. NFS uses the newest version 4; " +
 			"with the option nolock it also tries version 3, and locks hold only within a pod. If the server is down, a stopping " +
 			"pod gets 25s beyond stop.grace, at most 85s in all, and 15s at a reboot."},
-	{Path: "spec.containers.*.mounts.*.credentials", Type: api.TypeString, Since: features.Data,
+	{Path: "spec.containers.*.mounts.*.credentials", Type: api.TypeString,
 		Doc: "A secret of the same namespace with the values username and password, for an SMB share. Without it, the pod is a guest."},
 	{Path: fieldShares + ".*.*", Type: api.TypeString, Owner: StepShares, Doc: "Identifies the share of a container's mount."},
 }
@@ -86,8 +84,8 @@ func sharing() lifecycle.Loop {
 			Timeout:    2 * time.Minute,
 			Every:      time.Minute, // somebody may unmount one
 			Retry:      lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
-			Do:         stephost.Do(mountShares),
-			Undo: stephost.Undo(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) error {
+			Do:         host.Do(mountShares),
+			Undo: host.Undo(func(_ context.Context, h host.Host, in lifecycle.Inputs) error {
 				return h.Shares().Prune(in.ID, nil)
 			}),
 			Expect: func(in lifecycle.Inputs) lifecycle.Outputs {
@@ -165,7 +163,7 @@ func shareIDs(r shareReads) (out shareOutputs) {
 	return out
 }
 
-func mountShares(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func mountShares(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[shareReads](in.Fields)
 	out := shareIDs(r)
 	for _, m := range sharedMounts(r.Spec) {
@@ -178,10 +176,7 @@ func mountShares(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lif
 	return codec.Encode(out), nil
 }
 
-func mountShare(ctx context.Context, h stephost.Host, in lifecycle.Inputs, m mountView, id string, pins []string) error {
-	if !h.Has(stephost.Shares) || (!h.Has(stephost.Data) && m.HasCredentials()) {
-		return stephost.ErrNoShares
-	}
+func mountShare(ctx context.Context, h host.Host, in lifecycle.Inputs, m mountView, id string, pins []string) error {
 	s, err := ParseShare(m.Share())
 	if err != nil {
 		return err
@@ -200,11 +195,8 @@ func mountShare(ctx context.Context, h stephost.Host, in lifecycle.Inputs, m mou
 }
 
 // addShares adds the mounts of shares to the containers, and returns their IDs.
-func addShares(h stephost.Host, podID string, r containerReads, specs []host.ContainerSpec) (ids []string, err error) {
+func addShares(h host.Host, podID string, r containerReads, specs []host.ContainerSpec) (ids []string, err error) {
 	for _, m := range sharedMounts(r.Spec) {
-		if !h.Has(stephost.Shares) {
-			return nil, stephost.ErrNoShares
-		}
 		id := r.Shares[m.container][m.name]
 		dir, err := h.Shares().Dir(podID, id)
 		if err != nil {
@@ -231,7 +223,7 @@ const (
 
 // unblockShares lets a pod's containers end although a file server is down, until stop is called. It spares the shares
 // that the pod goes on using.
-func unblockShares(h stephost.Host, in lifecycle.Inputs, spared []string) (stop func()) {
+func unblockShares(h host.Host, in lifecycle.Inputs, spared []string) (stop func()) {
 	return h.Shares().Unblock(in.ID, spared, min(fields.PodSpec(in.Fields).Stop().Grace()+sharePatience, maxSharePatience))
 }
 

@@ -8,8 +8,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/machine/stephost"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -21,7 +19,7 @@ const FieldSleep = "spec.sleep"
 const minSleep, maxSleep = time.Second, 30 * 24 * time.Hour
 
 var sleepFields = []api.Field{
-	{Path: FieldSleep, Type: api.TypeDuration, Computed: "never", Since: features.Traffic,
+	{Path: FieldSleep, Type: api.TypeDuration, Computed: "never",
 		Doc: "How long the pod may be without an incoming TCP connection before its containers are stopped. " +
 			"It stays ready and keeps its address, its files and its reservations. The next connection waits while they start again. It " +
 			"waits for at most 2m, and a site's request for 1m or its longer timeout. Init containers don't run again. The commands " +
@@ -64,7 +62,7 @@ func HasSidecars(f api.Fields) bool {
 func IsSidecar(f api.Fields, container string) bool { return roleOf(f, container) == host.RoleSidecar }
 
 // wakeDependencies waits until the pods that a starting pod requires are awake. To the step objects, they were ready all along.
-func wakeDependencies(ctx context.Context, h stephost.Host, in lifecycle.Inputs) {
+func wakeDependencies(ctx context.Context, h host.Host, in lifecycle.Inputs) {
 	starts := !in.Done && !in.Fields.Has(volume.DerivedRestore)
 	if starts {
 		h.WakeDependencies(ctx, in.Key)

@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -49,7 +47,7 @@ func Kin(f api.Fields) string {
 
 // peek returns the whole pod that a step decides on. Fields that the step doesn't read, such as images, move no pod.
 func peek(v lifecycle.View, pod api.Key) (*lifecycle.Object, bool) {
-	return stepview.Peek(v.Cluster(), pod)
+	return v.Cluster().Peek(pod)
 }
 
 // countSpreadGroup tells the scheduler where the other pods with a pod's spread key are. The pod may also be a deployment, with the
@@ -58,7 +56,7 @@ func countSpreadGroup(v lifecycle.View, pod *lifecycle.Object, need *sched.Need,
 	key := Kin(pod.Fields)
 	group := sched.Kin{Seed: pod.Key.Namespace + "/" + key}
 	owner, hasOtherOwners, podsOn := Owner(pod), false, map[string]int{}
-	for _, o := range stepview.Kin(v.Cluster(), pod.Key.Namespace, key) {
+	for _, o := range v.Cluster().Kin(pod.Key.Namespace, key) {
 		if o.Key != pod.Key {
 			podsOn[machineOf(o)]++
 		}
@@ -93,7 +91,7 @@ func machineOf(o *lifecycle.Object) string {
 }
 
 // byApart lists the pods that are not deleted by their group of spec.apart, as NAMESPACE/GROUP.
-var byApart = lookup.Index{Name: "apart", Terms: func(o *lifecycle.Object) []string {
+var byApart = lifecycle.Index{Name: "apart", Terms: func(o *lifecycle.Object) []string {
 	if group := fields.PodSpec(o.Fields).Apart(); group != "" && !o.Deleted {
 		return []string{o.Key.Namespace + "/" + group}
 	}

@@ -14,8 +14,8 @@ type startState struct {
 	HasCompleted bool
 
 	HasVolumes bool
-	// HasTicket is true if the pod may start only once. CanRedeem is true if the machine can ask the voters for that ticket.
-	HasTicket, CanRedeem bool
+	// HasTicket is true if the pod may start only once.
+	HasTicket bool
 	// SettingChanged is true if a pod with a ticket has outputs from another [setting].
 	SettingChanged bool
 	// RefusedElsewhere is true if the outputs are those of another machine that could not start it, while its containers are here.
@@ -49,7 +49,7 @@ func decideStart(s startState) startAction {
 		return keepOutputs
 	case s.HasCompleted:
 		return stayCompleted
-	case !s.HasTicket || !s.CanRedeem:
+	case !s.HasTicket:
 		return runContainers
 	case s.RefusedElsewhere && !s.HasVolumes:
 		return redeemTicket

@@ -5,11 +5,10 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 )
 
 var subpathFields = []api.Field{
-	{Path: "spec.containers.*.mounts.*.subpath", Type: api.TypeString, Since: features.Hosting,
+	{Path: "spec.containers.*.mounts.*.subpath", Type: api.TypeString,
 		Doc: "Mounts only this directory or file of the volume, as in app/uploads. " +
 			"A missing directory is created with the mode and owner of the volume's top. " +
 			"With Docker's defaults it must exist, unless fromImage is false. " +

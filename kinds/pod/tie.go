@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
@@ -91,7 +90,7 @@ func tieHolds(o *lifecycle.Object, c lifecycle.Cluster, name string) bool {
 	if !ok || !c.Belongs(name) || !Suits(m, o.Fields) || Barred(c, o.Key.Namespace, o.Fields, name) != "" {
 		return false
 	}
-	return !maintenance.Drained(c, name) || maintenance.Parks(c, name, o)
+	return !maintenance.Drained(c, name) || maintenance.Parks(c, name)
 }
 
 // CommonMachine returns the machine that has the files of a deployment's pods, and so gets each further one, such as o. That may also be
@@ -139,7 +138,7 @@ func lastHost(o *lifecycle.Object, c lifecycle.Cluster) string {
 // its deleted namesake count until it has its own. They go on counting if they are to several machines, since slots start one by one.
 func tieRecords(deployment *lifecycle.Object, c lifecycle.Cluster) []api.Fields {
 	own := deployment.Results["pods"].Outputs
-	earlier := stepview.DeletedOutputs(c, deployment.Key, "pods")
+	earlier := c.DeletedOutputs(deployment.Key, "pods")
 	i := slices.IndexFunc(earlier, func(status api.Fields) bool { return len(TiedMachines(status)) > 0 })
 	if i >= 0 && (len(TiedMachines(own)) == 0 || len(TiedMachines(earlier[i])) > 1) {
 		return []api.Fields{own, earlier[i]}
@@ -149,7 +148,7 @@ func tieRecords(deployment *lifecycle.Object, c lifecycle.Cluster) []api.Fields 
 
 // isParkedOn reports whether a pod would stop on a machine, instead of leaving it. A pod with volumes does as they do.
 func isParkedOn(o *lifecycle.Object, machine string, c lifecycle.Cluster) bool {
-	if !maintenance.Parks(c, machine, o) || isAnchored(o, c) {
+	if !maintenance.Parks(c, machine) || isAnchored(o, c) {
 		return false
 	}
 	return tiedTo(o, c) == machine || slices.ContainsFunc(volumeKeys(o), func(key api.Key) bool {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
@@ -65,13 +64,14 @@ func turnOf(o *lifecycle.Object, c lifecycle.Cluster) turn {
 		return t
 	}
 	parent, ok := deploymentOf(o, c)
-	if !ok || !givesTurns(parent) || maintenance.SilentFor(c, c.Member(machineOf(o)), hearingTime, false) || !maintenance.Supported(c) {
+	if !ok || !givesTurns(parent) || maintenance.SilentFor(c, c.Member(machineOf(o)), hearingTime, false) {
 		return t
 	}
+	c.Follow(api.Key{Kind: "Machine"})
 
 	held, _ := parent.Field(api.Child(maintenance.FieldTurns, o.Fields[fieldSlot]))
 	t.displacement = machineOf(o) + " " + t.reason
-	t.needed, t.given = true, stepview.IsPlan(c) || text(held) == t.displacement
+	t.needed, t.given = true, c.IsPlan() || text(held) == t.displacement
 	return t
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/selector"
@@ -81,7 +80,7 @@ func Mounted(o *lifecycle.Object) (list []lifecycle.Need) {
 // addVolumes adds the mounts of volumes and of the machine's directories to the containers. It returns the
 // directories of the volumes.
 func addVolumes(
-	ctx context.Context, h stephost.Host, in lifecycle.Inputs, r containerReads, specs []host.ContainerSpec,
+	ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads, specs []host.ContainerSpec,
 ) (dirs []string, err error) {
 	for i := range specs {
 		c := r.Spec.Containers().Get(specs[i].Name)

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -72,10 +71,6 @@ func (s Selector) selects(c lifecycle.Cluster, machine string) bool {
 
 	o, exists := c.Follow(api.Key{Kind: "Machine", Name: machine})
 	if !exists || o.Deleted {
-		return false
-	}
-	_, needsFence := s.require[sched.LabelFence]
-	if needsFence && features.Lacks(o.Select("status.version", features.Field), features.Forks) {
 		return false
 	}
 	return s.matches(machine, o.Fields.Map("spec.labels"))

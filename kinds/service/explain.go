@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
@@ -211,7 +210,7 @@ func closedEverywhere(s *lifecycle.Scene, key api.Key, serving backend.Pods) []f
 
 // absentParent returns a deployment whose pods the service would select if it had any, or zero.
 func absentParent(s *lifecycle.Scene, o *lifecycle.Object) api.Key {
-	if parents := lookup.Labelled(s.Cluster, "Deployment", o.Key.Namespace, o.Fields.Map("spec.select")); len(parents) > 0 {
+	if parents := lifecycle.Labelled(s.Cluster, "Deployment", o.Key.Namespace, o.Fields.Map("spec.select")); len(parents) > 0 {
 		return parents[0].Key
 	}
 	return api.Key{}
@@ -219,5 +218,5 @@ func absentParent(s *lifecycle.Scene, o *lifecycle.Object) api.Key {
 
 // awaitsRun reports whether a service selects the pods of a job. It has none between the runs.
 func awaitsRun(s *lifecycle.Scene, o *lifecycle.Object) bool {
-	return len(lookup.Labelled(s.Cluster, "Job", o.Key.Namespace, o.Fields.Map("spec.select"))) > 0
+	return len(lifecycle.Labelled(s.Cluster, "Job", o.Key.Namespace, o.Fields.Map("spec.select"))) > 0
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -59,7 +58,7 @@ func PoolOf(o *lifecycle.Object) (pool string, addresses []netip.Addr) {
 	return pool, addresses
 }
 
-var byExternal = lookup.Index{Name: "addresses from pools", Terms: externalOf}
+var byExternal = lifecycle.Index{Name: "addresses from pools", Terms: externalOf}
 
 // holders returns the services and sites that have one of some addresses from pools.
 func holders(v lifecycle.View, addresses ...string) []*lifecycle.Object {

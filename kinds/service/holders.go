@@ -6,12 +6,11 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
 // byPool lists services and sites by the pool from which they have addresses.
-var byPool = lookup.Index{Name: "pools", Terms: func(o *lifecycle.Object) []string {
+var byPool = lifecycle.Index{Name: "pools", Terms: func(o *lifecycle.Object) []string {
 	if pool, addresses := PoolOf(o); len(addresses) > 0 {
 		return []string{pool}
 	}

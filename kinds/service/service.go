@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
@@ -44,17 +43,17 @@ var table = api.Table{
 			Doc: "The protocol of the port."},
 		{Path: "spec.address", Type: api.TypeBool, Default: "false",
 			Doc: "Whether the service has its own address. Without one, its name resolves to the addresses of its pods."},
-		{Path: fieldAlias, Type: api.TypeBool, Computed: "false", Since: features.Docker,
+		{Path: fieldAlias, Type: api.TypeBool, Computed: "false",
 			Doc: "Whether the service's address has an IPv4 alias. It leads to the ready pods that have an alias themselves."},
-		{Path: "spec.unready", Type: api.TypeBool, Computed: "false", Since: features.Docker,
+		{Path: "spec.unready", Type: api.TypeBool, Computed: "false",
 			Doc: "Whether the name of a service without an address leads to its running pods while none is ready."},
-		{Path: FieldNames, Type: api.TypeStrings, Since: features.Docker,
+		{Path: FieldNames, Type: api.TypeStrings,
 			Doc: "Further names of the service, as in mx.example.com. Services can share one."},
-		{Path: FieldPodPrefixes, Type: api.TypeStrings, Since: features.Docker,
+		{Path: FieldPodPrefixes, Type: api.TypeStrings,
 			Doc: "Beginnings of names for single pods of a deployment or job. With shop-web-, the name shop-web-1 leads to the first pod."},
-		{Path: FieldDomains, Type: api.TypeStrings, Since: features.Docker,
+		{Path: FieldDomains, Type: api.TypeStrings,
 			Doc: "Domains that may follow the service's name and its local names. With backend, the service db is also db.backend."},
-		{Path: FieldLinks, Type: api.TypeStrings, Since: features.Guest,
+		{Path: FieldLinks, Type: api.TypeStrings,
 			Doc: "Other namespaces with which this service shares names, as on a network of Docker. With shop/proxy, its pods and " +
 				"those of each service in shop find each other by their names without a dot, if both have the domain proxy. With shop " +
 				"alone, any common domain counts. A namespace's own names win, and a name that two others offer leads to neither. " +

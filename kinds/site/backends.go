@@ -16,7 +16,7 @@ func failingInFront(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fi
 	}
 
 	hasFindings := func(o lifecycle.Outline) bool { return o.Key.Namespace == key.Namespace && len(s.Observed(o.Key)) > 0 }
-	for o := range lifecycle.Find(s.Cluster, table.Name, hasFindings) {
+	for o := range s.Cluster.Find(table.Name, hasFindings) {
 		if o.Deleted {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 )
 
 // Paths of the options for a load balancer in front of the machines.
@@ -16,17 +15,17 @@ const (
 )
 
 var balancerFields = []api.Field{
-	{Path: fieldProxyProtocol, Type: api.TypeBool, Since: features.Failover,
+	{Path: fieldProxyProtocol, Type: api.TypeBool,
 		Doc: "Whether connections from trustedProxies may begin with a header of the PROXY protocol, version 1 or 2, which names the " +
 			"visitor. Without a header, the sender counts as the visitor. X-Forwarded-* is believed only if a header names one of " +
 			"trustedProxies, such as a CDN in front of the balancer. A site refuses a connection with a header unless it has this field " +
 			"and trusts the sender. At its limits on connections and requests, a machine takes from the sender that has most, and " +
 			"there from the visitor that has most."},
-	{Path: fieldHealthEnabled, Type: api.TypeBool, Since: features.Failover,
+	{Path: fieldHealthEnabled, Type: api.TypeBool,
 		Doc: "Whether each machine answers /.well-known/starling/health itself: with 200, or with 503 while it is drained or shuts " +
 			"down. That applies to the site's hosts, and to requests with an IP address or nothing as their host. The answer does " +
 			"not depend on the pods, and no other option applies to it."},
-	{Path: fieldHealthDelay, Type: api.TypeDuration, Since: features.Failover,
+	{Path: fieldHealthDelay, Type: api.TypeDuration,
 		Doc: "How long a machine that shuts down keeps serving after its health check began to fail, from 1s to 1m. By default 15s. " +
 			"The longest delay of all sites applies, within the time limit of the shutdown."},
 }

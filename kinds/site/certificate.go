@@ -12,7 +12,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -55,16 +54,13 @@ func certificate() lifecycle.Step {
 		Timeout: 10 * time.Minute,
 		Every:   time.Minute,
 		Retry:   lifecycle.Retry{Base: 30 * time.Second, Max: 15 * time.Minute}, // unless the failure chooses a longer backoff
-		Do:      stephost.Do(certify),
+		Do:      host.Do(certify),
 
 		FreshBackoff: true,
 	}
 }
 
-func certify(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if !h.Has(stephost.Certificates) {
-		return nil, stephost.ErrNoCertificates
-	}
+func certify(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	f := in.Fields
 	expires, err := h.Certify(ctx, host.Certificate{
 		Secret: Secret(in.Key, f), Hosts: f.Strings("spec.hosts"),

@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 )
@@ -34,20 +33,20 @@ const (
 )
 
 var recordFields = []api.Field{
-	{Path: fieldRecordsProvider, Type: api.TypeString, Since: features.Failover, Enum: []string{host.DNSCloudflare, host.DNSRFC2136},
+	{Path: fieldRecordsProvider, Type: api.TypeString, Enum: []string{host.DNSCloudflare, host.DNSRFC2136},
 		Doc: "How the machines change the zones of the hosts. At Cloudflare, new records are proxied if one of the host's is."},
-	{Path: fieldRecordsSecret, Type: api.TypeString, Since: features.Failover,
+	{Path: fieldRecordsSecret, Type: api.TypeString,
 		Doc: "A secret of the same namespace, with the values that tls.acme.dns.secret has. They must allow changes of the hosts' A and " +
 			"AAAA records, and of the TXT records at and below _starling.ZONE, which say which records the cluster owns."},
-	{Path: fieldRecordsServer, Type: api.TypeString, Since: features.Failover,
+	{Path: fieldRecordsServer, Type: api.TypeString,
 		Doc: "For rfc2136, the zone's primary server, as in ns1.example.com or 192.0.2.1:5353. Setting it takes the role privileged."},
-	{Path: fieldRecordsTTL, Type: api.TypeDuration, Since: features.Failover, Computed: "1m",
+	{Path: fieldRecordsTTL, Type: api.TypeDuration, Computed: "1m",
 		Doc: "How long resolvers may cache the records, from 1s to 1h. Most plans of Cloudflare need 1m. A drain waits this long " +
 			"after the provider has taken the change, or until an earlier, longer TTL has run out, but at most 1h."},
-	{Path: fieldRecordsAdopt, Type: api.TypeStrings, Since: features.Failover,
+	{Path: fieldRecordsAdopt, Type: api.TypeStrings,
 		Doc: "The addresses of existing records that the site may treat as its own, and so remove. A rollback does not restore them. " +
 			"Other records stay, and a host that has only such records, or a CNAME, is left alone."},
-	{Path: groupRecordsRequire + ".*", Type: api.TypeString, Since: features.Failover,
+	{Path: groupRecordsRequire + ".*", Type: api.TypeString,
 		Doc: "The value that this label must have on a machine in the records."},
 }
 

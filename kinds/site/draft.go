@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -13,8 +12,8 @@ import (
 var workloadKinds = []string{"Deployment", "Job", "Pod"}
 
 // byNamespace returns an index that lists the objects with a wanted spec under their namespace, and under anywhere.
-func byNamespace(name string, wanted func(api.Fields) bool) lookup.Index {
-	return lookup.Index{Name: name, Terms: func(o *lifecycle.Object) []string {
+func byNamespace(name string, wanted func(api.Fields) bool) lifecycle.Index {
+	return lifecycle.Index{Name: name, Terms: func(o *lifecycle.Object) []string {
 		if o.Deleted || !wanted(o.Fields) {
 			return nil
 		}
@@ -33,7 +32,7 @@ var (
 
 // afterDraft returns the objects of some kinds that an index would list for a namespace after a change set, sorted by key. They have
 // only their keys and fields.
-func afterDraft(d *lifecycle.Draft, ix lookup.Index, namespace string, kinds ...string) (list []*lifecycle.Object) {
+func afterDraft(d *lifecycle.Draft, ix lifecycle.Index, namespace string, kinds ...string) (list []*lifecycle.Object) {
 	specs := map[api.Key]api.Fields{}
 	for _, kind := range kinds {
 		for _, o := range ix.Find(d.Cluster, kind, namespace) {

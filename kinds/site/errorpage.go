@@ -11,7 +11,6 @@ import (
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -22,9 +21,9 @@ const (
 )
 
 var errorPageFields = []api.Field{
-	{Path: fieldPageConfig, Type: api.TypeString, Since: features.Projects,
+	{Path: fieldPageConfig, Type: api.TypeString,
 		Doc: "A config of the same namespace that has the page."},
-	{Path: fieldPageFile, Type: api.TypeString, Computed: "the config's only one", Since: features.Projects,
+	{Path: fieldPageFile, Type: api.TypeString, Computed: "the config's only one",
 		Doc: "The file or value of the config that is the page. Its extension gives the content type."},
 }
 

@@ -47,13 +47,10 @@ func optionFields() []api.Field {
 			Doc: "Whether the route is exempt from the site's auth."},
 	}, routeOptionFields("spec", ""), routeOptionFields("spec.routes.*", " By default, that of the site."))
 
-	for i := range fields {
-		fields[i].Since = features.Traffic
-	}
 	fields = slices.Concat(fields, hostingFields("spec"), hostingFields("spec.routes.*"))
 	for _, at := range []string{"spec", "spec.routes.*"} {
 		fields = append(fields, api.Field{
-			Path: at + ".auth.askFirst", Type: api.TypeStrings, Since: features.Guest,
+			Path: at + ".auth.askFirst", Type: api.TypeStrings,
 			Doc: "Further deployments or services that must admit each request, such as a list of banned addresses. They are written " +
 				"like forward, and asked before it, in this order. The pod gets none of their headers.",
 		}, api.Field{
@@ -62,10 +59,10 @@ func optionFields() []api.Field {
 		})
 	}
 	return append(fields, api.Field{
-		Path: groupRedirects + ".*.exact", Type: api.TypeBool, Since: features.Hosting,
+		Path: groupRedirects + ".*.exact", Type: api.TypeBool,
 		Doc: "Whether the redirect applies to its path alone, and not to those below. It then comes before all routes.",
 	}, api.Field{
-		Path: "spec.routes.*.partial", Type: api.TypeBool, Since: features.Maintenance,
+		Path: "spec.routes.*.partial", Type: api.TypeBool,
 		Doc: "Whether the route's path may end within a segment, so that /admin also matches /admin.php. With stripPath, such a " +
 			"request gets 400.",
 	}, api.Field{
@@ -108,17 +105,13 @@ func routeOptionFields(at, inherited string) []api.Field {
 	}
 }
 
-// hostingFields returns the options of a site and its routes that need the level [features.Hosting].
+// hostingFields returns the rate limits, the rules for other origins and the exceptions from compression of a site or a route.
 func hostingFields(at string) []api.Field {
-	fields := slices.Concat(rateLimitFields(at+".rateLimit"), corsFields(at+".cors"), []api.Field{
+	return slices.Concat(rateLimitFields(at+".rateLimit"), corsFields(at+".cors"), []api.Field{
 		{Path: at + ".compressExcept", Type: api.TypeStrings,
 			Doc: "The media types that are not compressed, as in [text/csv]. Server-sent events and gRPC never are. " +
 				"A route without it has that of the site."},
 	})
-	for i := range fields {
-		fields[i].Since = features.Hosting
-	}
-	return fields
 }
 
 func optionGroups() []api.Group {

@@ -4,12 +4,11 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
 // byServedHost lists the sites that are not deleted by the hosts whose requests they want.
-var byServedHost = lookup.Index{Name: "served hosts", Terms: func(o *lifecycle.Object) []string {
+var byServedHost = lifecycle.Index{Name: "served hosts", Terms: func(o *lifecycle.Object) []string {
 	if o.Deleted {
 		return nil
 	}
@@ -17,7 +16,7 @@ var byServedHost = lookup.Index{Name: "served hosts", Terms: func(o *lifecycle.O
 }}
 
 // byWildcard lists sites by the wildcards that cover their hosts.
-var byWildcard = lookup.Index{Name: "wildcards", Terms: func(o *lifecycle.Object) (terms []string) {
+var byWildcard = lifecycle.Index{Name: "wildcards", Terms: func(o *lifecycle.Object) (terms []string) {
 	for _, host := range o.Fields.Strings("spec.hosts") {
 		terms = append(terms, wildcardOf(host))
 	}
@@ -25,7 +24,7 @@ var byWildcard = lookup.Index{Name: "wildcards", Terms: func(o *lifecycle.Object
 }}
 
 // byHost lists sites by their spec.hosts, in lower case.
-var byHost = lookup.Index{Name: "hosts", Terms: func(o *lifecycle.Object) (terms []string) {
+var byHost = lifecycle.Index{Name: "hosts", Terms: func(o *lifecycle.Object) (terms []string) {
 	for _, host := range o.Fields.Strings("spec.hosts") {
 		terms = append(terms, strings.ToLower(host))
 	}

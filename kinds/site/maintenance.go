@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/routing"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/lifecycle"
 )
@@ -33,11 +32,11 @@ const (
 )
 
 var maintenanceFields = []api.Field{
-	{Path: FieldMaintenance, Type: api.TypeBool, Since: features.Projects,
+	{Path: FieldMaintenance, Type: api.TypeBool,
 		Doc: "Whether visitors get 503 with the site's error page. With tls.passthrough, their connections are closed instead."},
-	{Path: FieldAdmit, Type: api.TypeStrings, Since: features.Projects,
+	{Path: FieldAdmit, Type: api.TypeStrings,
 		Doc: "The addresses or ranges of the visitors that still reach the pods. The site's allow and auth apply to them as usual."},
-	{Path: FieldRetryAfter, Type: api.TypeDuration, Computed: "5m", Since: features.Projects,
+	{Path: FieldRetryAfter, Type: api.TypeDuration, Computed: "5m",
 		Doc: "The time that the header Retry-After asks visitors to wait; 1s to 24h."},
 }
 

@@ -16,30 +16,20 @@ const (
 	foreignRecords  = "ForeignRecords"
 	lastRecords     = "LastRecords"
 	noPublicAddress = "NoPublicAddress"
-	frozenRecords   = "FrozenRecords"
 	sitePortsTaken  = "SitePortsTaken"
 )
 
-var recordDocs = []finding.Doc{
+var recordDocs = append([]finding.Doc{
 	{Code: foreignRecords, Means: "A host has a CNAME, or address records that the cluster did not make. The site does not touch them."},
-	{Code: frozenRecords, Means: "A manager of an older release executes a site, so its DNS records don't change. " +
-		"Drains don't wait for them."},
 	{Code: sitePortsTaken, Means: "A machine is not in the DNS records of a site, since its port 80 or 443 does not lead to the sites."},
 	{Code: lastRecords, Means: "The last DNS records of a host lead to a machine that is lost or drained, since no other can replace it."},
 	{Code: noPublicAddress, Means: "A machine that serves a site is not in its DNS records, since it has no public address. " +
 		"It is a warning if no machine is in them."},
-}
+}, finding.Retired("Every manager keeps the records of its sites.", "FrozenRecords")...)
 
 func recordFindings(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
 	if !o.Fields.Has(fieldRecordsProvider) {
 		return nil
-	}
-
-	if old := maintenance.OldExecutor(s.Cluster, o.Key); old != "" {
-		list = append(list, finding.Finding{
-			Code: frozenRecords, Severity: finding.Warning, Remedy: finding.Advise("Upgrade that machine."),
-			Sentence: fmt.Sprintf("the DNS records of %s don't follow the machines, since its executor %s runs an older release", o.Key, old),
-		})
 	}
 
 	r := o.Results[maintenance.StepRecords]

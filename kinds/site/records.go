@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
@@ -55,7 +55,7 @@ func records() lifecycle.Step {
 		Timeout:  5 * time.Minute,
 		Next:     nextCheck,
 		Retry:    lifecycle.Retry{Base: 2 * time.Second, Max: 2 * time.Minute},
-		Do:       stephost.Do(keepRecords),
+		Do:       host.Do(keepRecords),
 
 		FreshBackoff: true,
 	}
@@ -68,7 +68,7 @@ func nextCheck(f api.Fields, last time.Time) time.Time {
 	return last.Add(driftCheck)
 }
 
-func keepRecords(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func keepRecords(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	if !in.Fields.Has(fieldRecordsProvider) {
 		return lifecycle.Outputs{}, nil
 	}
@@ -103,11 +103,11 @@ func keepRecords(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lif
 }
 
 // knownHosts returns the records of the wanted hosts. One that could not be read has those of the previous attempt.
-func knownHosts(want stephost.Records, kept stephost.KeptRecords, previous lifecycle.Outputs) map[string]stephost.HostRecords {
-	hosts := map[string]stephost.HostRecords{}
+func knownHosts(want host.Records, kept host.KeptRecords, previous lifecycle.Outputs) map[string]host.HostRecords {
+	hosts := map[string]host.HostRecords{}
 	for _, name := range want.Hosts {
 		owned, foreign := previous.Strings(api.Child(fieldOwned, name)), previous.Strings(api.Child(fieldForeign, name))
-		hosts[name] = stephost.HostRecords{
+		hosts[name] = host.HostRecords{
 			Addresses: parseAddresses(slices.Concat(owned, foreign)), Foreign: parseAddresses(foreign),
 			Alias: previous.String(api.Child(fieldAliases, name)),
 		}
@@ -117,7 +117,7 @@ func knownHosts(want stephost.Records, kept stephost.KeptRecords, previous lifec
 }
 
 // wantedRecords leaves out the hosts whose requests another site gets, so that each host has one writer.
-func wantedRecords(in lifecycle.Inputs) stephost.Records {
+func wantedRecords(in lifecycle.Inputs) host.Records {
 	f := in.Fields
 	var addresses []string
 	for _, m := range f.Keys(maintenance.FieldEntrances) {
@@ -125,7 +125,7 @@ func wantedRecords(in lifecycle.Inputs) stephost.Records {
 	}
 
 	isTaken := func(host string) bool { return f.Has(api.Child("taken", host)) }
-	return stephost.Records{
+	return host.Records{
 		Provider: f.String(fieldRecordsProvider), Server: f.String(fieldRecordsServer),
 		Secret:    secret.Key(in.Key.Namespace, f.String(fieldRecordsSecret)),
 		Hosts:     slices.DeleteFunc(slices.Clone(f.Strings("spec.hosts")), isTaken),
@@ -134,7 +134,7 @@ func wantedRecords(in lifecycle.Inputs) stephost.Records {
 }
 
 // zoneOutputs describes the records that the hosts have.
-func zoneOutputs(want stephost.Records, hosts map[string]stephost.HostRecords) lifecycle.Outputs {
+func zoneOutputs(want host.Records, hosts map[string]host.HostRecords) lifecycle.Outputs {
 	out := lifecycle.Outputs{}
 	var published, last []netip.Addr
 	for name, h := range hosts { // the order has no effect
@@ -162,7 +162,7 @@ func zoneOutputs(want stephost.Records, hosts map[string]stephost.HostRecords) l
 	return out
 }
 
-func noteOldTTL(out, previous lifecycle.Outputs, want stephost.Records, kept stephost.KeptRecords) {
+func noteOldTTL(out, previous lifecycle.Outputs, want host.Records, kept host.KeptRecords) {
 	until := previous.Time(fieldOldTTL)
 	if kept.LongestTTL > want.TTL {
 		until = later(until, kept.At.Add(kept.LongestTTL))
@@ -174,7 +174,7 @@ func noteOldTTL(out, previous lifecycle.Outputs, want stephost.Records, kept ste
 
 // noteCleared tells the drain of each withdrawn machine until when it must wait. Only the cluster's own records hold up a drain,
 // and not those with an address that an entrance has too, as behind one NAT.
-func noteCleared(out lifecycle.Outputs, in lifecycle.Inputs, want stephost.Records, kept stephost.KeptRecords) {
+func noteCleared(out lifecycle.Outputs, in lifecycle.Inputs, want host.Records, kept host.KeptRecords) {
 	var owned []netip.Addr
 	for _, host := range out.Keys(fieldOwned) {
 		owned = append(owned, parseAddresses(out.Strings(api.Child(fieldOwned, host)))...)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
@@ -33,7 +33,7 @@ type dnsWorld struct {
 	*kindtest.Cluster
 	site *lifecycle.Object
 
-	wanted    stephost.Records
+	wanted    host.Records
 	published []netip.Addr // they follow the wanted ones, if there are any
 	oldTTL    time.Duration
 	failure   error // of all hosts
@@ -50,17 +50,24 @@ func newDNSWorld() *dnsWorld {
 	return w
 }
 
-func (w *dnsWorld) KeepRecords(_ context.Context, want stephost.Records) (stephost.KeptRecords, error) {
+// dnsHost is a machine that keeps the records of a world.
+type dnsHost struct {
+	host.Host
+	world *dnsWorld
+}
+
+func (h dnsHost) KeepRecords(_ context.Context, want host.Records) (host.KeptRecords, error) {
+	w := h.world
 	w.wanted = want
 	if w.failure != nil {
-		return stephost.KeptRecords{At: w.Time}, w.failure
+		return host.KeptRecords{At: w.Time}, w.failure
 	}
 
 	if len(want.Addresses) > 0 {
 		w.published = want.Addresses
 	}
-	hosts := map[string]stephost.HostRecords{"example.com": {Addresses: w.published}}
-	kept := stephost.KeptRecords{Hosts: hosts, At: w.Time, LongestTTL: max(w.oldTTL, want.TTL)}
+	hosts := map[string]host.HostRecords{"example.com": {Addresses: w.published}}
+	kept := host.KeptRecords{Hosts: hosts, At: w.Time, LongestTTL: max(w.oldTTL, want.TTL)}
 	if w.mistyped {
 		return kept, errors.New("no such zone")
 	}
@@ -80,7 +87,7 @@ func (w *dnsWorld) run(t *testing.T) string {
 	chosen, _ := chooseEntrances(w.Cluster, inputs(maintenance.StepEntrances)) // it never fails
 	w.site.Results[maintenance.StepEntrances] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: chosen}
 
-	out, err := records().Do(t.Context(), w, inputs(maintenance.StepRecords))
+	out, err := keepRecords(t.Context(), dnsHost{world: w}, inputs(maintenance.StepRecords))
 	w.site.Results[maintenance.StepRecords] = lifecycle.Result{Phase: lifecycle.PhaseDone, Outputs: out}
 	if err != nil {
 		w.site.Results[maintenance.StepRecords] = lifecycle.Result{Phase: lifecycle.PhaseFailed, Outputs: kindtest.Failure(t, err).Outputs}
@@ -164,15 +171,6 @@ func TestADrainCountsFromItsOwnStart(t *testing.T) {
 	}
 }
 
-func TestAnOldExecutorIsReported(t *testing.T) {
-	w := newDNSWorld()
-	w.All[1].Results["inventory"].Outputs["status.version"] = api.Str("0.3.0")
-	w.Dead["a"] = lifecycle.Member{}
-	if found := recordFindings(&lifecycle.Scene{Cluster: w.Cluster}, w.site); len(found) != 1 || found[0].Code != frozenRecords {
-		t.Errorf("got %+v, want %s", found, frozenRecords)
-	}
-}
-
 func TestALargeClusterKeepsItsOnlyIPv6Machine(t *testing.T) {
 	able := map[string][]netip.Addr{"six": {netip.IPv6Loopback()}}
 	for i := range byte(50) {
@@ -250,7 +248,7 @@ func TestADrainWaitsOnlyForPublishedAddresses(t *testing.T) {
 func TestHowSoonTheRecordsAreRetried(t *testing.T) {
 	w := newDNSWorld()
 	backoff := func() lifecycle.Backoff {
-		_, err := records().Do(t.Context(), w, lifecycle.Inputs{Fields: w.site.Fields})
+		_, err := keepRecords(t.Context(), dnsHost{world: w}, lifecycle.Inputs{Fields: w.site.Fields})
 		if b, ok := errors.AsType[*lifecycle.Backoff](err); ok {
 			return *b
 		}
@@ -272,7 +270,7 @@ func TestWithoutTheOptionNothingIsWrittenOrReported(t *testing.T) {
 	w := newDNSWorld()
 	w.run(t)
 	before := w.site.Fields
-	w.site.Fields, w.wanted = api.Fields{"spec.hosts": before["spec.hosts"]}, stephost.Records{}
+	w.site.Fields, w.wanted = api.Fields{"spec.hosts": before["spec.hosts"]}, host.Records{}
 	w.run(t)
 	if w.wanted.Provider != "" || derive(w.site, w.Cluster).Has(derivedKept) {
 		t.Errorf("it asked for %+v, and has the results %+v", w.wanted, w.site.Results)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/secret"
 	servicekind "starling.dev/starling/kinds/service"
@@ -167,7 +166,7 @@ func checkRoutes(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 		}
 		e.Message = fmt.Sprintf("the site uses %s, but there is no deployment or service of this name", end.name)
 		missing := api.Key{Kind: "Deployment", Namespace: in.Key.Namespace, Name: end.name}
-		if near := stepview.Others(v).Nearest(missing.String(), ""); near != "" {
+		if near := v.Nearest(missing.String(), ""); near != "" {
 			e.Message += "; the nearest that exists is " + near
 		}
 		return nil, e

@@ -12,7 +12,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -38,21 +37,21 @@ func tlsFields() []api.Field {
 			Doc: "The certificate authority's directory URL (RFC 8555)."},
 		{Path: "spec.tls.acme.trust", Type: api.TypeString,
 			Doc: "The absolute path of a PEM file on every machine, with the root certificate that verifies the authority's server. By default, the system's roots."},
-		{Path: fieldEABSecret, Type: api.TypeString, Since: features.Traffic,
+		{Path: fieldEABSecret, Type: api.TypeString,
 			Doc: "A secret of the same namespace, for an authority that requires an external account binding. Its values are keyID and " +
 				"hmacKey. One binding serves all sites. Keep it secret after its use, since the account's key derives from it."},
-		{Path: fieldDNSProvider, Type: api.TypeString, Since: features.Traffic,
+		{Path: fieldDNSProvider, Type: api.TypeString,
 			Enum: []string{host.DNSCloudflare, host.DNSRFC2136, host.DNSWebhook},
 			Doc:  "How the machines add records to the zones of the hosts."},
-		{Path: fieldDNSSecret, Type: api.TypeString, Since: features.Traffic,
+		{Path: fieldDNSSecret, Type: api.TypeString,
 			Doc: "A secret of the same namespace. Its values are token for cloudflare; keyName, key and optionally algorithm for rfc2136; " +
 				"username and password for a webhook that needs them. The key is a TSIG key in base64, by default for hmac-sha256."},
-		{Path: fieldDNSServer, Type: api.TypeString, Since: features.Traffic,
+		{Path: fieldDNSServer, Type: api.TypeString,
 			Doc: "For rfc2136, the zone's primary server, as in ns1.example.com or 192.0.2.1:5353. " +
 				"For webhook, its URL, which may leave out https://. A webhook gets POST URL/present and URL/cleanup, with fqdn and " +
 				"value in JSON, and must keep the name's other values. Setting this or resolvers takes the role privileged, as does a " +
 				"new host for a webhook without a secret."},
-		{Path: fieldDNSResolvers, Type: api.TypeStrings, Since: features.Traffic,
+		{Path: fieldDNSResolvers, Type: api.TypeStrings,
 			Doc: "The addresses of resolvers that see the zones as the authority does. By default, those of the machine."},
 
 		{Path: fieldExpires, Type: api.TypeTime, Owner: LoopSites,

@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 )
@@ -110,7 +109,10 @@ func TestNobodyIsToldToOverwriteTheCertificateOfAnAuthority(t *testing.T) {
 }
 
 // certifier answers every order with an error.
-type certifier struct{ err error }
+type certifier struct {
+	*kindtest.Host
+	err error
+}
 
 func (c certifier) Certify(context.Context, host.Certificate) (time.Time, error) {
 	return time.Unix(1, 0), c.err
@@ -122,7 +124,7 @@ func TestAFailingHostIsAFindingOfASiteThatIsReady(t *testing.T) {
 		Hosts: map[string]string{"*.example.com": "it says: no", "removed.example": "no"},
 		Retry: time.Unix(3600, 0), Leftover: "remove the TXT record x: no",
 	}
-	out, err := certify(t.Context(), stephost.Adapt(certifier{short}), kindtest.Inputs(f))
+	out, err := certify(t.Context(), certifier{err: short}, kindtest.Inputs(f))
 	if err != nil || !out.Has(fieldExpires) {
 		t.Fatalf("%v, %v", out, err)
 	}

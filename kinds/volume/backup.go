@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/schedule"
@@ -86,7 +85,7 @@ func reportMissed(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, err
 
 // backUp makes a backup if one is due. Otherwise it only checks the credentials and the keys. A new volume gets no backup at once,
 // since that would hide the backup that a person is about to restore into it.
-func backUp(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func backUp(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r, last := codec.Decode[backupReads](in.Fields), codec.Decode[backupStatus](in.Previous).Backup
 	settings := api.Fields(r.Settings)
 

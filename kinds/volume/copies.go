@@ -10,7 +10,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
@@ -26,13 +25,13 @@ func lastRound(c lifecycle.Cluster, s State, next nextHome) (shutdown string, fr
 		return "", false
 	}
 	holders, _ := lastCopies(s, down)
-	return lastCopyTag(s, down), next.fromCopy() && slices.Contains(holders, next.machine()) && maintenance.Supported(c)
+	return lastCopyTag(s, down), next.fromCopy() && slices.Contains(holders, next.machine())
 }
 
 // neverUsed returns [copyRound.Unused].
 func neverUsed(c lifecycle.Cluster, s State) bool {
 	isFirst := !s.status().HasCopied() || s.Status.Has(fieldEarly)
-	return isFirst && !s.Claim.Sync && !slices.ContainsFunc(c.Users(s.Key), hasStarted) && maintenance.Supported(c)
+	return isFirst && !s.Claim.Sync && !slices.ContainsFunc(c.Users(s.Key), hasStarted)
 }
 
 // hasStarted reports whether an object is a pod that is ready, has ended, or runs and is not meant to become ready.
@@ -78,7 +77,7 @@ func OwesLastCopy(o *lifecycle.Object, down host.Shutdown) bool {
 }
 
 // copyAll is the step copy.
-func copyAll(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r, last := codec.Decode[copyReads](in.Fields), codec.Decode[copyStatus](in.Previous)
 	if r.Partners.Present {
 		return syncCopy(ctx, h, in, r, last)
@@ -115,7 +114,7 @@ func copyAll(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecyc
 // lastAttempts is how often the last copy is tried. The machine is off before the step could be retried.
 const lastAttempts = 3
 
-func sendCopy(ctx context.Context, h stephost.Host, v host.Volume, machine string, isLast bool) (err error) {
+func sendCopy(ctx context.Context, h host.Host, v host.Volume, machine string, isLast bool) (err error) {
 	for range lastAttempts {
 		_, err = h.Volumes().Send(ctx, v, host.Send{To: machine})
 		if err == nil || !isLast {

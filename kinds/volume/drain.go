@@ -24,13 +24,7 @@ type draining struct{ *group }
 
 func (g draining) stays() bool { return g.parked() || g.awaitsTurn() }
 
-func (g draining) parked() bool {
-	pods := make([]*lifecycle.Object, len(g.users))
-	for i, u := range g.users {
-		pods[i] = u.Pod
-	}
-	return maintenance.Parks(g.c, g.self.Home(), pods...) && g.tied()
-}
+func (g draining) parked() bool { return maintenance.Parks(g.c, g.self.Home()) && g.tied() }
 
 // tied reports whether a pod ties the group to its home, and no person has chosen another machine or ruled that one out.
 func (g draining) tied() bool {

@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -28,7 +27,7 @@ func MaxLoss(f api.Fields) time.Duration {
 	return 2*Every(f) + 15*time.Minute
 }
 
-func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[holdReads](in.Fields)
 	args := host.Hold{Machine: in.Machine, From: r.Next.From, Silent: r.Silent, MaxLoss: MaxLoss(in.Fields), LastCopy: r.Next.FromLastCopy}
 	if needed, _ := Lease(in.Fields); needed {
@@ -52,10 +51,10 @@ func hold(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.
 	return codec.Encode(holdStatus{claimsStatus: claimOn(in.Machine, c), Generation: codec.Some(c.Generation)}), nil
 }
 
-func release(ctx context.Context, h stephost.Host, in lifecycle.Inputs) error {
+func release(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
 	return h.Volumes().Close(ctx, in.Key, in.ID)
 }
 
-func limit(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func limit(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	return nil, h.Volumes().Limit(ctx, codec.Decode[dataReads](in.Fields).volume(in))
 }

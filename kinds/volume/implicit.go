@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
@@ -86,7 +85,7 @@ func inspectStep() lifecycle.Step {
 			}
 			return last.Add(time.Minute)
 		},
-		Do: stephost.Do(func(_ context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+		Do: host.Do(func(_ context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 			disk, ok := h.Volumes().(fileFinder)
 			if !ok {
 				return nil, nil // the volume may have files

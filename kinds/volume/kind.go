@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/machine/stephost"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
@@ -106,8 +106,8 @@ func keeper() lifecycle.Loop {
 		Portable: []string{"status.generation"},
 		Timeout:  time.Hour,
 		Every:    time.Minute,
-		Do:       stephost.Do(hold),
-		Undo:     stephost.Undo(release),
+		Do:       host.Do(hold),
+		Undo:     host.Undo(release),
 	}, {
 		Name:     stepLimit,
 		If:       []string{"spec.size"},
@@ -115,7 +115,7 @@ func keeper() lifecycle.Loop {
 		Reads:    codec.Paths[dataReads](),
 		Timeout:  time.Minute,
 		Every:    10 * time.Second,
-		Do:       stephost.Do(limit),
+		Do:       host.Do(limit),
 	}, {
 		Name:     StepCopy,
 		If:       withCopies,
@@ -126,7 +126,7 @@ func keeper() lifecycle.Loop {
 		Portable: codec.Paths[portableCopies](),
 		Timeout:  long,
 		Next:     nextCopy,
-		Do:       stephost.Do(copyAll),
+		Do:       host.Do(copyAll),
 	}, {
 		Name:     stepSend,
 		If:       whileMovingOrSent,
@@ -135,7 +135,7 @@ func keeper() lifecycle.Loop {
 		Reads:    codec.Paths[sendReads](),
 		Outputs:  codec.Paths[sendStatus](),
 		Timeout:  long,
-		Do:       stephost.Do(sendAhead),
+		Do:       host.Do(sendAhead),
 	}, {
 		Name:     stepVacate,
 		If:       whileMoving,
@@ -150,7 +150,7 @@ func keeper() lifecycle.Loop {
 		Reads:    codec.Paths[transferReads](),
 		Own:      claims,
 		Timeout:  long,
-		Do:       stephost.Do(transfer),
+		Do:       host.Do(transfer),
 	}, inspectStep()}
 	steps = append(steps, syncSteps()...)
 	for i := range steps {
@@ -174,7 +174,7 @@ func syncSteps() []lifecycle.Step {
 		Reads:    codec.Paths[prefetchReads](),
 		Timeout:  long,
 		Every:    time.Hour,
-		Do:       stephost.Do(prefetch),
+		Do:       host.Do(prefetch),
 	}}
 }
 
@@ -192,7 +192,7 @@ func backups() lifecycle.Loop {
 			Timeout:  long,
 			Retry:    lifecycle.Retry{Base: 10 * time.Second, Max: 30 * time.Minute},
 			Next:     nextBackup,
-			Do:       stephost.Do(backUp),
+			Do:       host.Do(backUp),
 
 			FreshBackoff: true,
 		}, {

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
@@ -18,7 +17,7 @@ import (
 // roundsAhead is the number of rounds while the pods run. Each one sends the changes during the one before.
 const roundsAhead = 3
 
-func sendAhead(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func sendAhead(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[sendReads](in.Fields)
 	if r.Target == in.Machine || r.Target == "" {
 		return nil, nil
@@ -59,7 +58,7 @@ func vacate(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	return nil, wait
 }
 
-func transfer(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func transfer(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[transferReads](in.Fields)
 	v := r.volume(in)
 	c, err := h.Volumes().Send(ctx, v, host.Send{To: r.Target, Purpose: host.SendLast})

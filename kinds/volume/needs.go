@@ -19,14 +19,12 @@ func SyncLack(c lifecycle.Cluster, machine string) string {
 		return "does not belong to the cluster"
 	}
 
-	status := m.Select("status.version", features.Field, features.FieldNoSync)
+	status := m.Select("status.version", features.FieldNoSync)
 	switch {
 	case c.Member(machine).Untrusted:
 		return "is a member, and only managers keep synchronous volumes"
 	case !fields.MachineStatus(status).HasVersion():
 		return "has not reported its inventory yet"
-	case features.Lacks(status, features.Sync):
-		return "has a peer that is too old for synchronous volumes (run `peer upgrade`)"
 	case status.Has(features.FieldNoSync):
 		return fmt.Sprintf("can't keep synchronous volumes (%s)", status.String(features.FieldNoSync))
 	}

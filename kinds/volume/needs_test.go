@@ -20,7 +20,7 @@ func (noPods) Users(lifecycle.Cluster, api.Key) []volume.User { return nil }
 func pairedCluster() (*kindtest.Cluster, *lifecycle.Object) {
 	c := kindtest.NewCluster()
 	c.All[1].Results["inventory"] = lifecycle.Result{Started: c.Time, Outputs: api.Fields{
-		"status.version": `"1"`, features.Field: api.Int(features.Sync), features.FieldNoSync: `"no module"`,
+		"status.version": `"1"`, features.Field: api.Int(features.Floor), features.FieldNoSync: `"no module"`,
 	}}
 	status := api.Fields{"status.claims.a.machine": `"a"`, "status.claims.a.term": "1", "status.claims.a.note": `"sync;"`}
 	status["status.copies"] = api.List("b")
@@ -50,14 +50,11 @@ func TestOnlyALastingLackReplacesASynchronousCopy(t *testing.T) {
 	}
 }
 
-func TestOldPeersAndMembersKeepNoSynchronousVolume(t *testing.T) {
+func TestMembersKeepNoSynchronousVolume(t *testing.T) {
 	c, _ := pairedCluster()
-	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Scale)
 	c.Dead["a"] = lifecycle.Member{Alive: true, Untrusted: true}
-	for machine, want := range map[string]string{"a": "is a member", "b": "peer upgrade"} {
-		if got := volume.SyncLack(c, machine); !strings.Contains(got, want) {
-			t.Errorf("%s %s, want %q", machine, got, want)
-		}
+	if got := volume.SyncLack(c, "a"); !strings.Contains(got, "is a member") {
+		t.Errorf("a %s, want that it is a member", got)
 	}
 }
 

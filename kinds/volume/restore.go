@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
@@ -107,7 +106,7 @@ func Overtaken(volume api.Key) string {
 
 // RestoreFields returns the fields that a workload needs for restores. loop is the one that stops its pods.
 func RestoreFields(loop string) (request, confirmation api.Field) {
-	request = api.Field{Path: FieldRestore, Type: api.TypeStrings, Since: features.Data,
+	request = api.Field{Path: FieldRestore, Type: api.TypeStrings,
 		Doc: "The ID, the revision and the volumes of the last `peer rollback --with-data`. No pod runs until their data is restored. " +
 			"`peer apply` ignores it."}
 	confirmation = api.Field{Path: Halted(loop), Type: api.TypeString, Owner: loop,

@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/stephost"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )
@@ -58,10 +57,7 @@ func keepsCopy(g *group, machine string) bool {
 }
 
 // syncCopy is the step copy of a synchronous volume.
-func syncCopy(ctx context.Context, h stephost.Host, in lifecycle.Inputs, r copyReads, last copyStatus) (lifecycle.Outputs, error) {
-	if !h.Has(stephost.Sync) {
-		return nil, stephost.ErrNoSync
-	}
+func syncCopy(ctx context.Context, h host.Host, in lifecycle.Inputs, r copyReads, last copyStatus) (lifecycle.Outputs, error) {
 	partners := r.Partners.Value
 	if r.Shutdown != "" {
 		partners = nil // a new copy would come too late
@@ -135,7 +131,7 @@ func awaitSync(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error)
 	return nil, &lifecycle.Pending{Message: message}
 }
 
-func prefetch(ctx context.Context, h stephost.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func prefetch(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	r := codec.Decode[prefetchReads](in.Fields)
 	return nil, h.Prefetch(ctx, r.volume(in), r.Partner, r.Images)
 }

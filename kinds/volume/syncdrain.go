@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/lifecycle"
 )
@@ -61,7 +60,7 @@ func CopyCatchesUp(c lifecycle.Cluster, o *lifecycle.Object) bool {
 	return homeWorks && s.syncStatus().State() == host.SyncCatchingUp
 }
 
-// evacuated returns the machine whose synchronous copies should move or are moving, or "". Peers of 0.3.0 move none.
+// evacuated returns the machine whose synchronous copies should move or are moving, or "".
 func (g *group) evacuated() string {
 	for _, s := range g.volumes {
 		holder := s.copyHolder()
@@ -71,9 +70,7 @@ func (g *group) evacuated() string {
 		}
 
 		g.c.Follow(api.Key{Kind: "Machine"})
-		if features.Behind(g.c, features.Orderly) == "" {
-			return holder
-		}
+		return holder
 	}
 	return ""
 }

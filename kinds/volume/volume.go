@@ -70,7 +70,7 @@ func Fields(at string) []api.Field {
 		{Path: at + ".copies", Type: api.TypeInt, Computed: "0",
 			Doc: "How many other machines keep a recent copy; at most 3. A machine that is silent for 5m is replaced. The other copies " +
 				"get no update during the first round to a new one."},
-		{Path: at + ".sync", Type: api.TypeBool, Computed: "false", Since: features.Sync,
+		{Path: at + ".sync", Type: api.TypeBool, Computed: "false",
 			Doc: "Whether the copy gets each write before the pod is told that it is done, so that a failover loses none " +
 				"that the program has synced. Some double faults still lose writes, such as the loss of the home's disk while the " +
 				"volume is not in sync; the guide to volumes lists them. " +
@@ -101,15 +101,15 @@ func Fields(at string) []api.Field {
 				"made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data. With a size, a " +
 				"copy or backup fails and is retried if the pods meanwhile overwrite half of the extra space. If that recurs, raise " +
 				"the size."},
-		{Path: at + ".snapshots.always", Type: api.TypeBool, Computed: "false", Since: features.Data,
+		{Path: at + ".snapshots.always", Type: api.TypeBool, Computed: "false",
 			Doc: "Whether each update of a workload that uses the volume, or depends on one that does, first takes a snapshot. " +
 				"Only workloads of the volume's namespace count."},
-		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3", Since: features.Data,
+		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3",
 			Doc: "How many snapshots a machine keeps; 1 to 100. Those of automatic updates count separately, and so do those of the " +
 				"retries of a failed update. They don't count against " +
 				"size, and stay behind when the volume moves. One that is too many or too old is listed as discarded for another 24h, " +
 				"as long as the disk can spare four times the space of all such snapshots."},
-		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h", Since: features.Data,
+		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h",
 			Doc: "How long a snapshot is kept; at least 1h. Time during which its machine's peer does not run is not counted."},
 		{Path: at + ".backup.to", Type: api.TypeString,
 			Doc: "Where backups go: s3://HOST/BUCKET, s3+http://HOST/BUCKET, sftp://USER@HOST/PATH, or a directory that all machines have mounted. The volume gets the restic repository NAMESPACE.NAME there."},
@@ -123,7 +123,7 @@ func Fields(at string) []api.Field {
 			Doc: "The time zone of the schedule."},
 		{Path: at + ".backup.keep.*", Type: api.TypeInt,
 			Doc: "For how many of these periods the last backup is kept."},
-		{Path: at + ".disposable", Type: api.TypeBool, Since: features.Forks,
+		{Path: at + ".disposable", Type: api.TypeBool,
 			Doc: "Marks a volume of a fork, and is ignored elsewhere. Its data is erased 10m after it was deleted, or replaced by other data."},
 	}
 }
@@ -159,9 +159,9 @@ var ownFields = []api.Field{
 			"Only an admin writes it, and `peer apply` ignores it."},
 	{Path: FieldAccepted, Type: api.TypeStrings, Since: features.Retention,
 		Doc: "The versions of the data whose last writes `peer volume accept` has given up. `peer apply` ignores it."},
-	{Path: FieldSnapshot, Type: api.TypeStrings, Since: features.Data,
+	{Path: FieldSnapshot, Type: api.TypeStrings,
 		Doc: "The machine, the name and the time of the data from before the change set that wrote this field. `peer apply` ignores it."},
-	{Path: FieldRestore, Type: api.TypeStrings, Since: features.Data,
+	{Path: FieldRestore, Type: api.TypeStrings,
 		Doc: "The last rollback with data: its ID, the term that it ends, and the workloads that stop first. `peer apply` ignores it."},
 
 	{Path: "status.machine", Type: api.TypeString, Owner: loopScheduler, Doc: "The machine that has the data, or is taking over."},

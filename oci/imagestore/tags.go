@@ -66,14 +66,7 @@ func versionOf(image images.Image) version {
 	return v
 }
 
-// Renew implements host.Images. If the registry does not answer, it keeps the current
-// image.
-func (s *Store) Renew(ctx context.Context, given string) (string, error) {
-	digest, _, err := s.Refresh(ctx, given)
-	return digest, err
-}
-
-// Refresh implements host.Refresher.
+// Refresh implements host.Images. If the registry does not answer, it keeps the current image.
 func (s *Store) Refresh(ctx context.Context, given string) (digest, stale string, err error) {
 	ref, err := parseRef(given)
 	if err != nil {

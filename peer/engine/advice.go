@@ -3,7 +3,6 @@ package engine
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/deployment"
 )
 
@@ -27,7 +26,7 @@ func advise(p *propagator, e *evaluator, a Advised) {
 	p.decideAgain(t, deployment.StepPods)
 }
 
-var _ stepview.Advisor[deployment.Advice] = (*view)(nil)
+var _ deployment.Advisor = (*view)(nil)
 
 // Advice returns the last advice for an object.
 func (v *view) Advice(id string) deployment.Advice { return v.e.advice[id] }

@@ -30,7 +30,7 @@ func (e *propagator) indexKin(t *tracked) {
 	}
 }
 
-// Kin implements [lifecycle.Kinship].
+// Kin implements [lifecycle.Cluster].
 func (v *view) Kin(namespace, kin string) (list []*lifecycle.Object) {
 	topic := kinTopic(namespace, kin)
 	if len(v.e.table.kin[topic]) > maxKin {
@@ -42,7 +42,7 @@ func (v *view) Kin(namespace, kin string) (list []*lifecycle.Object) {
 	return list
 }
 
-// Kin implements [lifecycle.Kinship], with the objects as they will be.
+// Kin implements [lifecycle.Cluster], with the objects as they will be.
 func (v *planView) Kin(namespace, kin string) []*lifecycle.Object {
 	if len(v.e.table.kin[kinTopic(namespace, kin)]) > maxKin || len(v.together) > maxKin {
 		return nil
@@ -58,8 +58,8 @@ func (v *planView) Kin(namespace, kin string) []*lifecycle.Object {
 	return list
 }
 
-// Peek implements [lifecycle.Kinship].
+// Peek implements [lifecycle.Cluster].
 func (v *view) Peek(key api.Key) (*lifecycle.Object, bool) { return (&view{e: v.e}).Object(key) }
 
-// Peek implements [lifecycle.Kinship]. A plan records no reads anyway.
+// Peek implements [lifecycle.Cluster]. A plan records no reads anyway.
 func (v *planView) Peek(key api.Key) (*lifecycle.Object, bool) { return v.Object(key) }

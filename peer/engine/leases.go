@@ -54,7 +54,7 @@ func (e *propagator) lapsed(ref crdt.Ref) {
 	}
 }
 
-// Lapsed implements [stepview.Leases].
+// Lapsed implements [lifecycle.View].
 func (v *view) Lapsed(podID string) bool { return v.e.effects.leases.Lapsed(podID) }
 
 // Restarting reports that the peer is about to end, while its pods go on. Their leases then get the full length.

@@ -6,13 +6,12 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
-// termIndex holds a [lookup.Index] of the existing objects of one kind.
+// termIndex holds a [lifecycle.Index] of the existing objects of one kind.
 type termIndex struct {
-	lookup.Index
+	lifecycle.Index
 	kind    string
 	objects index                 // by term
 	terms   map[*tracked][]string // sorted; only of the objects that have any
@@ -63,7 +62,7 @@ func (ix *termIndex) having(terms []string) []*tracked {
 }
 
 // indexOf returns an index of a kind. The first call builds it, which decodes every object of the kind.
-func (e *table) indexOf(def lookup.Index, kind string) *termIndex {
+func (e *table) indexOf(def lifecycle.Index, kind string) *termIndex {
 	i, built := slices.BinarySearchFunc(e.indexes[kind], def.Name, func(ix *termIndex, name string) int { return cmp.Compare(ix.Name, name) })
 	if built {
 		return e.indexes[kind][i]
@@ -86,8 +85,8 @@ func (e *propagator) indexTerms(t *tracked) {
 	}
 }
 
-// Lookup implements [lookup.Indexer].
-func (v *view) Lookup(def lookup.Index, kind string, terms []string) (list []*lifecycle.Object) {
+// Lookup implements [lifecycle.Finder].
+func (v *view) Lookup(def lifecycle.Index, kind string, terms []string) (list []*lifecycle.Object) {
 	ix := v.e.table.indexOf(def, kind)
 	for _, term := range terms {
 		v.topics = append(v.topics, ix.topic(term))
@@ -99,8 +98,16 @@ func (v *view) Lookup(def lookup.Index, kind string, terms []string) (list []*li
 	return list
 }
 
-// Lookup implements [lookup.Indexer], with the existing objects as they will be.
-func (v *planView) Lookup(def lookup.Index, kind string, terms []string) (list []*lifecycle.Object) {
+// LookupKeys implements [lifecycle.Finder]. It decodes the objects, since it records their reads.
+func (v *view) LookupKeys(def lifecycle.Index, kind string, terms []string) (keys []api.Key) {
+	for _, o := range v.Lookup(def, kind, terms) {
+		keys = append(keys, o.Key)
+	}
+	return keys
+}
+
+// Lookup implements [lifecycle.Finder], with the existing objects as they will be.
+func (v *planView) Lookup(def lifecycle.Index, kind string, terms []string) (list []*lifecycle.Object) {
 	for _, key := range v.LookupKeys(def, kind, terms) {
 		o, _ := v.Object(key)
 		list = append(list, o)
@@ -108,8 +115,8 @@ func (v *planView) Lookup(def lookup.Index, kind string, terms []string) (list [
 	return list
 }
 
-// LookupKeys implements [lookup.KeyIndexer].
-func (v *planView) LookupKeys(def lookup.Index, kind string, terms []string) (keys []api.Key) {
+// LookupKeys implements [lifecycle.Finder].
+func (v *planView) LookupKeys(def lifecycle.Index, kind string, terms []string) (keys []api.Key) {
 	for _, t := range v.e.table.indexOf(def, kind).having(terms) {
 		if key := api.Key(t.ref); v.together[key] == nil {
 			keys = append(keys, key)

@@ -46,7 +46,7 @@ func (v *view) Standing(key string) (s lifecycle.Standing) {
 	return s
 }
 
-// Started implements [lifecycle.Starts].
+// Started implements [lifecycle.Others].
 func (v *view) Started(key string) bool {
 	ref, _ := v.e.catalog.refOf(key)
 	o, ok := v.Object(api.Key(ref))

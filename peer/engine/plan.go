@@ -60,7 +60,8 @@ func (v *planView) Object(key api.Key) (*lifecycle.Object, bool) {
 
 func (v *planView) Cluster() lifecycle.Cluster { return v }
 
-// Edited implements [lifecycle.Preview].
+func (v *planView) IsPlan() bool { return true }
+
 func (v *planView) Edited(key api.Key) bool { return v.together[key] != nil }
 
 func (v *planView) Follow(key api.Key) (*lifecycle.Object, bool) { return v.Object(key) }

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/machine"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -34,8 +33,8 @@ const (
 	routedTopic = "routed"
 )
 
-// routed returns the values that the machines' routes depend on: a machine's address, prefixes,
-// tunnel and feature level, or the address and machine of a pod outside its machine's prefix. It is empty for most
+// routed returns the values that the machines' routes depend on: a machine's address, prefixes
+// and tunnel, or the address and machine of a pod outside its machine's prefix. It is empty for most
 // pods, which need no route of their own.
 func (e *router) routed(t *tracked) [4]string {
 	o := t.snap()
@@ -46,8 +45,7 @@ func (e *router) routed(t *tracked) [4]string {
 	if t.kind.Table.IsMachine {
 		prefix, _ := o.Field("status.prefix")
 		lan, _ := o.Field("status.lan")
-		level, _ := o.Field(features.Field)
-		return [4]string{address, prefix, lan, machine.TunnelOf(o) + strconv.FormatBool(machine.OwnsKey(o)) + level}
+		return [4]string{address, prefix, lan, machine.TunnelOf(o) + strconv.FormatBool(machine.OwnsKey(o))}
 	}
 	machine, a, ok := podkind.Home(o)
 	if !ok || e.atHome(machine, a) {

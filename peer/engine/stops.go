@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/internal/spec/stoporder"
 	"starling.dev/starling/kinds"
 	podkind "starling.dev/starling/kinds/pod"
@@ -312,7 +311,7 @@ func (e *evaluator) findRequired(name string) (*lifecycle.Object, bool) {
 
 // byRequirement lists pods under the keys of the objects that they require. An object that neither is a pod nor owns any,
 // such as a service, may stand for any pod of its namespace.
-var byRequirement = lookup.Index{Name: "requirements", Terms: func(o *lifecycle.Object) (terms []string) {
+var byRequirement = lifecycle.Index{Name: "requirements", Terms: func(o *lifecycle.Object) (terms []string) {
 	for _, name := range podkind.Required(o.Fields) {
 		key, err := kinds.Catalog().ParseKey(name)
 		switch {

@@ -19,7 +19,7 @@ func (e *propagator) indexUnique(t *tracked) {
 	t.unique = value
 }
 
-// Holding implements [lifecycle.Holders].
+// Holding implements [lifecycle.Finder].
 func (v *view) Holding(value string) (list []*lifecycle.Object) {
 	for _, t := range v.e.table.holders.sorted(value) {
 		if !t.gone {

@@ -6,8 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/lookup"
-	"starling.dev/starling/internal/spec/stepview"
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/kinds/machine"
 	podkind "starling.dev/starling/kinds/pod"
@@ -29,14 +27,15 @@ type view struct {
 
 // The kinds find these parts at run time, and would do without one in silence.
 var (
-	_ stepview.Complete = (*view)(nil)
-	_ custom.Registry   = (*view)(nil)
-	_ podkind.Prober    = (*view)(nil)
-	_ lifecycle.Preview = (*planView)(nil)
-	_ lookup.KeyIndexer = (*planView)(nil)
+	_ custom.Registry = (*view)(nil)
+	_ podkind.Prober  = (*view)(nil)
 )
 
 func (v *view) Cluster() lifecycle.Cluster { return v }
+
+func (v *view) IsPlan() bool { return false }
+
+func (v *view) Edited(api.Key) bool { return false }
 
 func (v *view) Now() time.Time { return v.e.turn.Now }
 

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/peer/voters"
 )
@@ -22,17 +21,13 @@ func (z *zoneFeed) update() {
 	}
 }
 
-// read returns the zones of the managers that have one. It returns none while a manager runs an earlier release, which would
-// refuse a resignation, and fill every free seat.
+// read returns the zones of the managers that have one.
 func (z *zoneFeed) read() map[crdt.MachineID]string {
 	zones := map[crdt.MachineID]string{}
 	for _, m := range z.table.turn.Trust.Managers {
 		t := z.table.objects[crdt.Ref{Kind: "Machine", Name: m.Name}]
 		if t == nil || t.snap() == nil || t.snap().Deleted {
 			continue
-		}
-		if features.Lacks(t.snap().Results[inventoryStep].Outputs, features.Zones) {
-			return nil
 		}
 		if zone := selector.ZoneOf(t.snap()); zone != "" {
 			zones[m.ID] = zone

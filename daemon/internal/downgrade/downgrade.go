@@ -84,7 +84,7 @@ func needOfFields(o *lifecycle.Object) (highest need) {
 	return highest
 }
 
-// fieldOfLevel returns a field that a feature level has added, as `peer explain` takes it. Each need has one.
+// fieldOfLevel returns a field that a feature level has added, as `peer explain` takes it.
 func fieldOfLevel(level int) string {
 	for _, table := range kinds.Catalog().Kinds() {
 		for _, field := range table.Fields {
@@ -93,5 +93,5 @@ func fieldOfLevel(level int) string {
 			}
 		}
 	}
-	return ""
+	return features.FloorField
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -27,7 +26,7 @@ const (
 const termUrgent = "urgent"
 
 // byUrgency lists the pods without volumes that are to be replaced quickly.
-var byUrgency = lookup.Index{Name: "quick replacement", Terms: func(o *lifecycle.Object) []string {
+var byUrgency = lifecycle.Index{Name: "quick replacement", Terms: func(o *lifecycle.Object) []string {
 	isShort := o.Fields.Has("spec.grace") && o.Fields.Duration("spec.grace") <= shortGrace
 	failsOver := o.Fields.String("spec.onLoss") == pod.LossFailover
 	if (isShort || failsOver) && !pod.WaitsForMachine(o.Fields) {

@@ -82,7 +82,7 @@ func dependenciesOf(c *peer.Core, key api.Key) (list []dependency) {
 			related := byLabels || o.Key == named || o.Parent == named.String()
 			return related && o.Key.Namespace == named.Namespace && o.Key != key
 		}
-		for o := range lifecycle.Find(cluster, "Pod", mayProvide) {
+		for o := range cluster.Find("Pod", mayProvide) {
 			home, _, _ := pod.Home(o)
 			machine, known := c.IDOf(home)
 			if known && cluster.Member(home).Alive && pod.SleepsAfter(o) > 0 && pod.Provides(o, required) {

@@ -170,9 +170,8 @@ func TestRevisionsKeepTheirNumbersAuthorsNotesAndTimes(t *testing.T) {
 func TestObjectsAreWhatTheirFilesMeanToday(t *testing.T) {
 	state, _ := stored(t, migrated(t, "m1"))
 
-	things := strings.NewReplacer("GREETING: one", "GREETING: two", "text: hello", "text: goodbye", "${", "$${")
-	text := things.Replace(string(must(os.ReadFile(frozen+"/things.yaml"))) + "---\n" + string(must(os.ReadFile(frozen+"/more.yaml"))))
-	for _, spec := range must(kinds.Catalog().ParseYAML("old.yaml", []byte(text))) {
+	const file = "testdata/today.yaml"
+	for _, spec := range must(kinds.Catalog().ParseYAML(file, must(os.ReadFile(file)))) {
 		if edits := api.EditsForApply(find(t, state, spec.Key.String()).Values(), spec.Fields); len(edits) > 0 {
 			t.Errorf("an apply of %s would change %v", spec.Key, edits)
 		}

@@ -19,7 +19,6 @@ import (
 	"starling.dev/starling/internal/spec/confine"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
@@ -117,9 +116,6 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 
 	var source project
 	err = f.Read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if old := features.Behind(c.Cluster(nil), features.Forks); old != "" {
-			return api.Errorf(api.Invalid, "the peer of %s is too old to fence a fork; nothing was changed. Run `peer upgrade`", old)
-		}
 		if d.settings, d.existed, fault = settingsFor(c, req); fault != nil {
 			return fault
 		}

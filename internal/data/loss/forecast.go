@@ -165,6 +165,9 @@ func (w without) Objects(kind string) []*lifecycle.Object {
 
 func (w without) Cluster() lifecycle.Cluster { return w }
 
+// IsPlan is false, since a plan assumes that each pod gets its turn to move.
+func (w without) IsPlan() bool { return false }
+
 func (w without) Member(machine string) lifecycle.Member {
 	m := w.cluster.Member(machine)
 	if slices.Contains(w.lost, machine) {

@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/grace"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -37,7 +36,7 @@ func running(c lifecycle.Cluster, pods []*lifecycle.Object) []*lifecycle.Object 
 }
 
 func podsOn(c lifecycle.Cluster, machines []string) []*lifecycle.Object {
-	return slices.Collect(lifecycle.Find(c, podKind, func(o lifecycle.Outline) bool { return slices.Contains(machines, o.Machine) }))
+	return slices.Collect(c.Find(podKind, func(o lifecycle.Outline) bool { return slices.Contains(machines, o.Machine) }))
 }
 
 // The terms of byTie.
@@ -49,7 +48,7 @@ const (
 
 // byTie lists the pods that depend on other machines, or have host ports. `peer status` asks about every machine, so a
 // forecast must not decode all pods.
-var byTie = lookup.Index{Name: "ties to other machines", Terms: func(o *lifecycle.Object) (terms []string) {
+var byTie = lifecycle.Index{Name: "ties to other machines", Terms: func(o *lifecycle.Object) (terms []string) {
 	if isLeased(o) {
 		terms = append(terms, withLease)
 	}
@@ -78,7 +77,7 @@ func (p *prediction) withoutMoot() []Statement {
 	}
 
 	down := map[api.Key]*lifecycle.Object{}
-	for o := range lifecycle.Find(p.after.cluster, podKind, func(o lifecycle.Outline) bool { return named[o.Key] }) {
+	for o := range p.after.cluster.Find(podKind, func(o lifecycle.Outline) bool { return named[o.Key] }) {
 		if o.Results["container"].Phase != lifecycle.PhaseDone {
 			down[o.Key] = o
 		}

@@ -1,6 +1,8 @@
 package lint
 
-import "slices"
+import (
+	"slices"
+)
 
 func containerRules() []Rule {
 	return []Rule{

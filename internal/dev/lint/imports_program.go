@@ -1,6 +1,8 @@
 package lint
 
-import "slices"
+import (
+	"slices"
+)
 
 func daemonRules() []Rule {
 	return []Rule{

@@ -72,7 +72,7 @@ func guardedPorts(c *peer.Core, at netip.Addr) map[api.Key][]firewall.Port {
 
 	ports := map[api.Key][]firewall.Port{}
 	ofNoDeployment := func(o lifecycle.Outline) bool { return !strings.HasPrefix(o.Parent, "deployment/") }
-	for _, o := range slices.AppendSeq(slices.Clone(cluster.Objects("Deployment")), lifecycle.Find(cluster, "Pod", ofNoDeployment)) {
+	for _, o := range slices.AppendSeq(slices.Clone(cluster.Objects("Deployment")), cluster.Find("Pod", ofNoDeployment)) {
 		if o.Deleted || !pod.HasHostPorts(o.Fields) || (!o.Fields.Bool("spec.network.publish") && !here[pod.Owner(o)]) {
 			continue
 		}

@@ -11,7 +11,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/fanout"
-	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/wire"
@@ -171,7 +170,7 @@ func (b *Board) due(others []string) (list []string) {
 	var latest time.Time
 	for _, name := range others {
 		m := b.memberLocked(name)
-		unsure := (m.failure != nil && !rpc.LacksCall(m.failure)) || m.ahead.Abs() > maxSkew
+		unsure := m.failure != nil || m.ahead.Abs() > maxSkew
 		if m.told != version+1 || unsure {
 			list = append(list, name)
 		}
@@ -285,7 +284,7 @@ func (b *Board) record(name string, told uint64, theirs *apiv1.Observations, err
 	if err == nil {
 		m.take(name, theirs, m.asked, b.cfg.Untrusted(name))
 	}
-	if err == nil || rpc.LacksCall(err) {
+	if err == nil {
 		m.told = told + 1
 	}
 }

@@ -131,9 +131,6 @@ func unavailable(machine string, err error) finding.Finding {
 		Object: api.Key{Kind: "Machine", Name: machine}, Code: finding.ChecksUnavailable, Severity: finding.Warning, Machine: machine,
 	}
 	switch {
-	case rpc.LacksCall(err):
-		reason, f.Severity = "its release does not report them", finding.Notice
-		f.Remedy = finding.Run("Run %s there.", "peer doctor")
 	case connect.CodeOf(err) == connect.CodeUnavailable:
 		reason = "no new connection to its peer succeeds"
 		f.Remedy = finding.Run("If this lasts, a firewall may block the peer's TCP port on "+machine+" (7947 by default), or the path "+

@@ -95,7 +95,7 @@ func selectedPods(c *peer.Core, q logs.Query) (list []*lifecycle.Object) {
 	byName := func(o lifecycle.Outline) bool { // an outline has no labels
 		return logs.Query{Key: q.Key}.Selects(logs.Pod{Namespace: o.Key.Namespace, Name: o.Key.Name, Parent: o.Parent})
 	}
-	for o := range lifecycle.Find(c.Cluster(nil), "Pod", byName) {
+	for o := range c.Cluster(nil).Find("Pod", byName) {
 		if len(q.Labels) == 0 || q.Selects(logs.PodOf(o.Key, o.Fields)) {
 			list = append(list, o)
 		}

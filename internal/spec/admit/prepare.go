@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
-	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -65,14 +64,10 @@ func Seals(edits []peer.Edit) bool {
 	return len(passwords(edits)) > 0 || slices.ContainsFunc(edits, func(e peer.Edit) bool { return Sealed(e.Key) })
 }
 
-// Prepare translates and completes edits, and replaces the values of secrets with references. It changes neither its
+// Prepare completes edits, and replaces the values of secrets with references. It changes neither its
 // arguments nor the vault.
 func Prepare(ctx context.Context, s Secrets, edits []peer.Edit, mode Mode) (Prepared, error) {
 	p := Prepared{Edits: slices.Clone(edits)}
-	for i := range p.Edits {
-		p.translate(&p.Edits[i])
-	}
-
 	if mode != Plan {
 		for _, password := range passwords(p.Edits) {
 			if err := p.addPassword(ctx, s, password); err != nil {
@@ -90,21 +85,6 @@ func Prepare(ctx context.Context, s Secrets, edits []peer.Edit, mode Mode) (Prep
 		}
 	}
 	return p, nil
-}
-
-// translate gives today's form to the edit of a program that was written for release d3bf48a. A patch keeps its fields, since a
-// translation needs the whole spec.
-func (p *Prepared) translate(e *peer.Edit) {
-	t := legacy.Translate(e.Key.Kind, e.Key.Name, e.Fields)
-	e.Key.Kind = t.Kind
-	if e.Kind != peer.EditApply {
-		return
-	}
-
-	e.Fields = t.Fields
-	for _, note := range t.Notes {
-		p.Notes = append(p.Notes, fmt.Sprintf("%s: %s", e.Key, note))
-	}
 }
 
 func passwords(edits []peer.Edit) (list []lifecycle.Password) {

@@ -1,37 +1,15 @@
 package admit
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
-
-// ReadyForRanks returns an error unless every machine has reported a version that knows ranks.
-func ReadyForRanks(c *peer.Core) *api.Error {
-	if c.Trust().HasRanks() {
-		return nil // no older program can have joined since, and a member could lie about its version
-	}
-
-	for _, m := range c.Members() {
-		seen, reported := c.See(api.Key{Kind: "Machine", Name: m.Name})
-		if !reported || !seen.Object.Status().Has("status.version") {
-			return api.Errorf(api.Invalid, "machine %s has not reported its version yet; nothing was changed. "+
-				"Try again in a moment, or run `peer machine remove %[1]s` if it is lost", m.Name)
-		}
-		if features.Lacks(seen.Object.Status(), features.Ranks) {
-			return api.Errorf(api.Invalid, "the peer of %s is too old for a cluster with members; nothing was changed. "+
-				"Run `peer upgrade`", m.Name)
-		}
-	}
-	return nil
-}
 
 // Demotion returns the ID of the machine with a name, or the reason why it can't be demoted now.
 func Demotion(c *peer.Core, name string) (crdt.MachineID, *api.Error) {
@@ -54,7 +32,7 @@ func Demotion(c *peer.Core, name string) (crdt.MachineID, *api.Error) {
 	case !slices.ContainsFunc(machines, canTakeOver):
 		return id, api.Errorf(api.NoMajority, "no other manager is alive and a voter; try again when `peer machine ls -o wide` shows one")
 	}
-	return id, cmp.Or(volume.CheckNoSyncOn(c.Cluster(nil), name, "the rank manager"), ReadyForRanks(c))
+	return id, volume.CheckNoSyncOn(c.Cluster(nil), name, "the rank manager")
 }
 
 // minManagers is the smallest number of voters of which one may fail.

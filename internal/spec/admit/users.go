@@ -6,8 +6,8 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// UsersLevel is the feature level that every machine of a cluster with users needs.
-const UsersLevel = features.Users
+// UsersLevel is the first feature level that knows users. The lock of a cluster names it as the lowest allowed one.
+const UsersLevel = 2
 
 // ReadyForUsers returns an error unless every machine can be reached, and has reported a version that knows users.
 func ReadyForUsers(c *peer.Core) *api.Error {
@@ -21,8 +21,8 @@ func ReadyForUsers(c *peer.Core) *api.Error {
 		if !reported || !seen.Object.Status().Has("status.version") {
 			return api.Errorf(api.Invalid, "machine %s has not reported its version yet; nothing was changed. Try again in a moment", m.Name)
 		}
-		if features.Lacks(seen.Object.Status(), UsersLevel) {
-			return api.Errorf(api.Invalid, "the peer of %s is too old for users; nothing was changed. Run `peer upgrade`", m.Name)
+		if err := features.BelowFloor(seen.Object); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/kinds/exemption"
-	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/kinds/volume"
@@ -48,9 +47,7 @@ func (f *Fork) Edit(e peer.Edit) (peer.Edit, bool) {
 		return keepFence(e), true
 	}
 
-	translated := legacy.Translate(e.Key.Kind, e.Key.Name, e.Fields)
-	e.Key.Kind = translated.Kind
-	s := &spec{key: e.Key, current: Written(f.core, e.Key), fields: translated.Fields.Clone()}
+	s := &spec{key: e.Key, current: Written(f.core, e.Key), fields: e.Fields.Clone()}
 	if patchesSpec {
 		s.fields = patched(s.current, e)
 	}

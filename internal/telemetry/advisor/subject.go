@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
@@ -113,7 +112,7 @@ func routedDeployments(c lifecycle.Cluster) map[api.Key]bool {
 			routed[api.Key{Kind: "Deployment", Namespace: namespace, Name: name}] = true
 			return
 		}
-		for _, o := range lookup.Labelled(c, "Deployment", namespace, s.Fields.Map("spec.select")) {
+		for _, o := range lifecycle.Labelled(c, "Deployment", namespace, s.Fields.Map("spec.select")) {
 			routed[o.Key] = true
 		}
 	}

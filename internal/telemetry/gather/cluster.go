@@ -101,7 +101,7 @@ func (g Cluster) unanswered(ctx context.Context, v *apiv1.View) (measure.Result,
 			return nil
 		}
 
-		for o := range lifecycle.Find(c.Cluster(nil), "Pod", func(o lifecycle.Outline) bool { return r.Members[o.Machine] != nil }) {
+		for o := range c.Cluster(nil).Find("Pod", func(o lifecycle.Outline) bool { return r.Members[o.Machine] != nil }) {
 			if own := r.Members[sources.PlacedOn(o)]; own != nil {
 				own[o.Key] = measure.Parent{Object: o.Fields.String("spec.parent.object"), Revision: o.Fields.Int("spec.parent.revision")}
 			}
@@ -113,8 +113,6 @@ func (g Cluster) unanswered(ctx context.Context, v *apiv1.View) (measure.Result,
 // WhyUnanswered returns the reason for a failed call, as the rest of a sentence that begins with a machine's name.
 func WhyUnanswered(err error) string {
 	switch {
-	case rpc.LacksCall(err):
-		return "runs an older release, which measures nothing"
 	case connect.CodeOf(err) == connect.CodeUnavailable:
 		return "can't be asked (" + rpc.Message(err) + ")"
 	}

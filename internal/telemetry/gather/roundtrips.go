@@ -96,9 +96,6 @@ func roundTrips(ctx context.Context, o sources.Clients, unreachable *[]string) m
 	trips := map[[2]string]*apiv1.RoundTrip{}
 	wait := o.Ask(unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.RoundTrips(ctx, &apiv1.RoundTripsRequest{})
-		if rpc.LacksCall(err) {
-			err = nil
-		}
 		return func() {
 			for _, trip := range theirs.GetTrips() {
 				if o[trip.GetFrom()] == c { // each machine speaks only for itself

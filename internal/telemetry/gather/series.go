@@ -80,7 +80,7 @@ func (g Cluster) subjectOf(c *peer.Core, key api.Key, readsAll bool) (measure.Su
 func hostsOf(c *peer.Core, workload api.Key) map[string]bool {
 	hosts, name := map[string]bool{}, workload.String()
 	isChild := func(o lifecycle.Outline) bool { return o.Key.Namespace == workload.Namespace && o.Parent == name }
-	for o := range lifecycle.Find(c.Cluster(nil), "Pod", isChild) {
+	for o := range c.Cluster(nil).Find("Pod", isChild) {
 		hosts[sources.PlacedOn(o)] = true
 	}
 	return hosts

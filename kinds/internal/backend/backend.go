@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
@@ -54,7 +53,7 @@ func childrenOf(s *lifecycle.Scene, key api.Key) (list Pods) {
 
 // Labelled returns the pods of a namespace that have all the labels.
 func Labelled(s *lifecycle.Scene, namespace string, labels map[string]string) (list Pods) {
-	for _, key := range lookup.LabelledKeys(s.Cluster, "Pod", namespace, labels) {
+	for _, key := range lifecycle.LabelledKeys(s.Cluster, "Pod", namespace, labels) {
 		if seen, ok := s.See(key); ok { // the scene keeps its pods decoded, and the core does not
 			list = append(list, seen.Object)
 		}
@@ -64,7 +63,7 @@ func Labelled(s *lifecycle.Scene, namespace string, labels map[string]string) (l
 
 // Reporting yields the pods that have an observed finding with this code. It covers all namespaces, and pods that are being deleted.
 func Reporting(s *lifecycle.Scene, code string) iter.Seq[*lifecycle.Object] {
-	return lifecycle.Find(s.Cluster, "Pod", func(o lifecycle.Outline) bool {
+	return s.Cluster.Find("Pod", func(o lifecycle.Outline) bool {
 		return slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Code == code })
 	})
 }

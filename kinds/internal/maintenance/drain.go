@@ -1,12 +1,10 @@
 package maintenance
 
 import (
-	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/spec/grace"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -21,24 +19,19 @@ const (
 	FieldTies = "status.loops.deployment.ties"
 )
 
-// Supported reports whether all peers know turns and ties. Until then pods move by themselves, since releases must agree on the
-// reads of steps. The caller is evaluated again at each change of a machine, so it should ask this last.
-func Supported(c lifecycle.Cluster) bool {
-	c.Follow(api.Key{Kind: "Machine"})
-	return features.Behind(c, features.Maintenance) == ""
-}
-
 // FieldParked is the output of a pod's scheduler that stops it for a drain.
 const FieldParked = "status.loops.scheduler.parked"
 
 // Parked reports whether a pod has [FieldParked].
 func Parked(pod *lifecycle.Object) bool { return pod.Results["schedule"].Outputs.Has(FieldParked) }
 
-// Parks reports whether a machine is drained, and keeps some pods if they are tied. Once one of them is parked, an old peer that
-// joins does not change that.
-func Parks(c lifecycle.Cluster, machine string, pods ...*lifecycle.Object) bool {
+// Parks reports whether a machine is drained, and keeps its tied pods.
+func Parks(c lifecycle.Cluster, machine string) bool {
 	m, ok := drained(c, machine)
-	return ok && !m.Fields.Bool(FieldEvict) && (slices.ContainsFunc(pods, Parked) || Supported(c))
+	if ok {
+		c.Follow(m.Key)
+	}
+	return ok && !m.Fields.Bool(FieldEvict)
 }
 
 // LongestStopWait bounds the time for which the stop of a pod waits for other pods.

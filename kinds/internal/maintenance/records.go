@@ -4,9 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/sched"
 )
 
 // The fields by which machines and sites agree on DNS records.
@@ -66,31 +64,4 @@ func ListingOf(site *lifecycle.Object, machine string) Listing {
 		return Listing{Listed: true, Stuck: true}
 	}
 	return Listing{Cached: records.Outputs.Time(Until(machine))}
-}
-
-// OldExecutor returns the machine that executes a site, if its release keeps no records. Otherwise it returns "".
-func OldExecutor(c lifecycle.Cluster, site api.Key) string {
-	c.Follow(api.Key{Kind: "Machine"})
-	if features.ManagerBehind(c, features.Failover) == "" {
-		return ""
-	}
-
-	var managers []string
-	isOld := map[string]bool{}
-	for _, m := range c.Objects("Machine") {
-		name := m.Key.Name
-		if member := c.Member(name); member.Alive && !member.Untrusted && c.Belongs(name) {
-			managers = append(managers, name)
-			isOld[name] = PredatesRecords(m)
-		}
-	}
-	if executor := sched.Executor(site.String(), managers); isOld[executor] {
-		return executor
-	}
-	return ""
-}
-
-// PredatesRecords reports whether the release of a machine lacks the steps for records.
-func PredatesRecords(machine *lifecycle.Object) bool {
-	return features.Lacks(machine.Select("status.version", features.Field), features.Failover)
 }

@@ -15,7 +15,6 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/peer"
@@ -43,9 +42,6 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 		record.Detail = strings.TrimSpace(record.Detail + " (calls " + call + ")")
 	}
 	if req.GetMember() {
-		if err := r.Read(ctx, admit.ReadyForRanks); err != nil {
-			return nil, err
-		}
 		record.Action = "invite --member"
 	}
 	if err := r.Trail.Before(ctx, record); err != nil {

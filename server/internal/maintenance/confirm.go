@@ -76,7 +76,7 @@ func holds(c lifecycle.Cluster, req *apiv1.AwaitMaintenanceRequest) bool {
 	if hasMode != req.GetOn() && (hasMode || !req.GetOnlySites()) {
 		return false
 	}
-	for o := range lifecycle.Find(c, "Site", func(o lifecycle.Outline) bool { return o.Key.Namespace == key.Namespace }) {
+	for o := range c.Find("Site", func(o lifecycle.Outline) bool { return o.Key.Namespace == key.Namespace }) {
 		if !o.Deleted && !site.IsInternal(o.Fields) && !matches(site.MaintenanceOf(c, o)) {
 			return false
 		}

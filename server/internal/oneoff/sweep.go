@@ -45,7 +45,7 @@ func (p *Pods) sweep(ctx context.Context) (found bool) {
 		}
 
 		mayBe := func(o lifecycle.Outline) bool { return o.Parent == "" && strings.Contains(o.Key.Name, infix) }
-		for o := range lifecycle.Find(cluster, "Pod", mayBe) {
+		for o := range cluster.Find("Pod", mayBe) {
 			if o.Deleted || !pod.IsOneOff(o.Fields) {
 				continue
 			}

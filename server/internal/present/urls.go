@@ -57,12 +57,12 @@ func (u *URLs) read() {
 	}
 
 	within := func(o lifecycle.Outline) bool { return u.namespace == "" || o.Key.Namespace == u.namespace }
-	for o := range lifecycle.Find(c.Cluster(nil), "Site", within) {
+	for o := range c.Cluster(nil).Find("Site", within) {
 		if !o.Deleted && !site.IsInternal(o.Fields) {
 			u.addSite(o)
 		}
 	}
-	for o := range lifecycle.Find(c.Cluster(nil), "Service", within) {
+	for o := range c.Cluster(nil).Find("Service", within) {
 		if !o.Deleted {
 			u.addService(o)
 		}

@@ -11,7 +11,6 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/docker"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -76,16 +75,6 @@ func (p *Plan) checkFiles(given []string) {
 
 // checkCluster fails unless the cluster can take the project.
 func (t *Takeover) checkCluster(ctx context.Context, p *Plan) error {
-	machines, err := t.Peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
-	if err != nil {
-		return err
-	}
-	for _, m := range machines.GetObjects() {
-		if features.Lacks(m.GetStatus(), features.Hosting) && !m.GetDeleting() {
-			return fmt.Errorf("the peer of %s is too old to keep the ports closed; run `peer upgrade`", m.GetKey().GetName())
-		}
-	}
-
 	// A trial closes the ports of the whole namespace, and a site would lead to it.
 	for _, kind := range append([]string{"Site", "Service"}, command.WorkloadKinds...) {
 		got, err := t.Peer.Get(ctx, &apiv1.GetRequest{Kind: kind, Namespace: p.project.Namespace})

@@ -18,7 +18,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/docker"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/deploy"
-	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/kinds/config"
 )
 
@@ -55,8 +54,6 @@ type Takeover struct {
 func New(ctx context.Context, cfg Config) (*Takeover, error) {
 	can, err := cfg.Peer.Can(ctx, &apiv1.CanRequest{Right: "manage"})
 	switch {
-	case rpc.LacksCall(err):
-		return nil, errors.New("the peer is too old for --from-docker; run `peer upgrade`")
 	case err != nil:
 		return nil, err
 	case !can.GetAllowed():

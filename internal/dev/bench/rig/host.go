@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/host/hosttest"
 	"starling.dev/starling/volumes/volumetest"
 )
 
 // idleHost completes all actions at once, so that only the peer's own work is measured.
 type idleHost struct {
+	hosttest.Bare
 	facts   host.MachineFacts
 	volumes host.Volumes // may be nil
 	loops   host.LoopCaller
@@ -44,7 +46,10 @@ func (h *idleHost) OwnPrefix() netip.Prefix { return netip.MustParsePrefix("fd00
 
 type images struct{}
 
-func (i images) Renew(ctx context.Context, ref string) (string, error) { return i.Ensure(ctx, ref) }
+func (i images) Refresh(ctx context.Context, ref string) (digest, stale string, err error) {
+	digest, err = i.Ensure(ctx, ref)
+	return digest, "", err
+}
 
 func (images) Ensure(context.Context, string) (string, error) {
 	return "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08", nil

@@ -19,7 +19,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/internal/base/rpc"
 )
 
 const oneOffHelp = "With --like, run one command in a pod of its own, and exit with its exit code. The pod has one container of\n" +
@@ -190,9 +189,6 @@ func awaitEnd(s *execStream, result error) error {
 // awaitPod waits for the first message, which says that the pod runs.
 func awaitPod(t *terminal.Terminal, s *execStream) error {
 	started, err := s.stream.Receive()
-	if rpc.LacksCall(err) {
-		return errors.New("the peer is too old for one-off commands; run `peer upgrade`, or use `peer exec`")
-	}
 	if err != nil {
 		return client.AsError(err)
 	}

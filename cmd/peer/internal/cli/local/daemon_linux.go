@@ -25,7 +25,6 @@ type daemonFlags struct {
 	memory    string
 	logBudget string
 	level     string
-	authFile  string
 }
 
 // addIdentity adds the flags that say which machine this is.
@@ -73,8 +72,6 @@ func (f *daemonFlags) add(c *cobra.Command) {
 	fl.BoolVar(&f.cfg.NoStallKill, "no-stall-kill", false,
 		"when the pods stall for lack of memory, wait for the kernel instead of killing the container furthest above its reservation")
 	fl.StringVar(&f.logBudget, "log-budget", "", "compact old results of steps when this machine's own log is larger (default 16Mi)")
-	fl.StringVar(&f.authFile, "registry-auth", "", "copy the logins in this `FILE`, as podman login writes it, to secret/registries")
-	fl.Lookup("registry-auth").Hidden = true
 }
 
 // config converts the flags to a configuration. It fails if one of them is invalid.

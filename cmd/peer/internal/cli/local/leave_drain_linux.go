@@ -17,8 +17,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/cli/cluster"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/kinds/features"
-	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -87,24 +85,18 @@ func awaitDrain(c *cobra.Command, peer *client.Client, name string) error {
 
 // beginDrain drains this machine. A member can't, so a manager must have done that.
 func beginDrain(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo, evict bool) error {
-	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
-	if err != nil {
-		return err
-	}
-
 	if !self.IsMember() {
 		edit := cluster.MachinePatch(self.GetName())
 		edit.Fields = cluster.DrainFields(evict)
 		req := &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{edit}}
 		_, err := peer.Apply(ctx, req)
-		isOld := func(o *apiv1.Object) bool { return features.Lacks(o.GetStatus(), features.Maintenance) }
-		if err != nil && slices.ContainsFunc(got.GetObjects(), isOld) { // each drain moves all pods then
-			delete(edit.Fields, machinekind.FieldEvict)
-			_, err = peer.Apply(ctx, req)
-		}
 		return err
 	}
 
+	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	if err != nil {
+		return err
+	}
 	if slices.ContainsFunc(got.GetObjects(), func(o *apiv1.Object) bool {
 		return o.GetKey().GetName() == self.GetName() && api.Fields(o.GetFields()).String(command.TargetField) == api.TargetDrained
 	}) {

@@ -33,7 +33,7 @@ func upCommand(build command.Build) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return runPeer(c.Context(), cfg, f.authFile)
+			return runPeer(c.Context(), cfg)
 		},
 	}
 	f.add(c)
@@ -45,16 +45,12 @@ func upCommand(build command.Build) *cobra.Command {
 }
 
 // runPeer runs a peer until the context ends. SIGTERM stops the peer, but not its pods, unless the machine shuts down.
-func runPeer(ctx context.Context, cfg daemon.Config, registryAuth string) error {
+func runPeer(ctx context.Context, cfg daemon.Config) error {
 	systemd.Attach(&cfg)
 	err := cfg.Process.Run(ctx, cfg.Data, cfg.Socket, cfg.Logger, func() error {
 		d, err := daemon.Open(ctx, cfg)
 		if err != nil {
 			return err
-		}
-		if registryAuth != "" {
-			stop := followAuthFile(ctx, registryAuth, cfg.Socket, cfg.Logger)
-			defer stop()
 		}
 		return d.Run(ctx)
 	})
@@ -96,7 +92,7 @@ func joinCommand(build command.Build) *cobra.Command {
 				return err
 			}
 			if cfg.Process.Restarted() {
-				return runPeer(c.Context(), cfg, f.authFile)
+				return runPeer(c.Context(), cfg)
 			}
 			if req.Token == terminal.StdinName {
 				_, _ = fmt.Fscan(terminal.InterruptibleReader(c.Context(), c.InOrStdin()), &req.Token) // a missing token is reported as invalid
@@ -107,7 +103,7 @@ func joinCommand(build command.Build) *cobra.Command {
 			if err := joinOrRejoin(c, cfg, req); err != nil || stay {
 				return err
 			}
-			return runPeer(c.Context(), cfg, f.authFile)
+			return runPeer(c.Context(), cfg)
 		},
 	}
 	f.add(c)

@@ -143,9 +143,6 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 	notePlaced(c, specs)
 	for _, s := range specs {
 		from.compose.Beside = append(from.compose.Beside, s.Spec)
-		for _, note := range s.Translated() {
-			c.Term.Say("note: %s: %s", s.Key, note)
-		}
 	}
 
 	showLoaderWarnings(c.Term.Errs)

@@ -15,7 +15,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/internal/base/progress"
-	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/pod"
@@ -54,11 +53,7 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 			if err := f.complete(cmd, args, req); err != nil {
 				return err
 			}
-			err := runFork(cmd.Context(), c, req, f)
-			if rpc.LacksCall(err) {
-				return api.Errorf(api.Invalid, "the peer is too old for `peer fork`; nothing was changed. Run `peer upgrade`")
-			}
-			return err
+			return runFork(cmd.Context(), c, req, f)
 		},
 	}
 

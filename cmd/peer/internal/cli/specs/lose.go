@@ -7,7 +7,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/base/rpc"
 )
 
 // planLoss shows what would happen if machines died now.
@@ -16,9 +15,6 @@ func planLoss(ctx context.Context, c *command.Parts, lose []string, output strin
 		return api.Errorf(api.Invalid, "--lose needs a machine, a zone, or any")
 	}
 	got, err := c.Conn.Peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Lose: lose})
-	if rpc.LacksCall(err) {
-		return api.Errorf(api.Invalid, "the peer is too old for --lose; run `peer upgrade`")
-	}
 	if err != nil {
 		return err
 	}

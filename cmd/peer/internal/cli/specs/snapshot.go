@@ -6,11 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/internal/base/rpc"
 )
 
 func snapshotFlag(cmd *cobra.Command) {
@@ -27,9 +25,6 @@ func snapshotChoice(cmd *cobra.Command) (all, none bool) {
 // rollBackWithData prints the plan of a rollback with data, asks for confirmation, and waits until the volumes are restored.
 func rollBackWithData(ctx context.Context, c *command.Parts, req *apiv1.RollbackRequest, agreed bool) error {
 	plan, err := c.Conn.Peer().RollbackWithData(ctx, &apiv1.RollbackWithDataRequest{Rollback: req, Plan: true})
-	if rpc.LacksCall(err) {
-		return api.Errorf(api.Invalid, "the peer is too old for --with-data; nothing was changed. Run `peer upgrade`")
-	}
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds"
 )
@@ -56,9 +55,6 @@ func UpdateCommand(c *command.Parts) *cobra.Command {
 				}
 				return done, err
 			})
-			if rpc.LacksCall(err) {
-				return api.Errorf(api.Invalid, "the peer is too old for `peer update`; nothing was changed. Run `peer upgrade`")
-			}
 			if err == nil {
 				c.Term.Say("%s", result)
 			}

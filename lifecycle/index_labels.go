@@ -1,13 +1,12 @@
-package lookup
+package lifecycle
 
 import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/lifecycle"
 )
 
-var byLabel = Index{Name: "labels", Terms: func(o *lifecycle.Object) []string {
+var byLabel = Index{Name: "labels", Terms: func(o *Object) []string {
 	if o.Deleted {
 		return nil
 	}
@@ -24,18 +23,11 @@ func labelTerms(namespace string, labels map[string]string) []string {
 }
 
 // Labelled returns the objects of a kind in a namespace whose spec.labels include some labels, sorted by key, without deleted ones.
-func Labelled(v lifecycle.View, kind, namespace string, labels map[string]string) []*lifecycle.Object {
+func Labelled(v View, kind, namespace string, labels map[string]string) []*Object {
 	return byLabel.Find(v, kind, labelTerms(namespace, labels)...)
 }
 
-// LabelledKeys returns the keys of [Labelled]. A [KeyIndexer] decodes no object for that.
-func LabelledKeys(v lifecycle.View, kind, namespace string, labels map[string]string) (keys []api.Key) {
-	if indexer, ok := v.(KeyIndexer); ok {
-		return indexer.LookupKeys(byLabel, kind, labelTerms(namespace, labels))
-	}
-
-	for _, o := range Labelled(v, kind, namespace, labels) {
-		keys = append(keys, o.Key)
-	}
-	return keys
+// LabelledKeys returns the keys of [Labelled]. The view of a query decodes no object for that.
+func LabelledKeys(v View, kind, namespace string, labels map[string]string) []api.Key {
+	return v.LookupKeys(byLabel, kind, labelTerms(namespace, labels))
 }

@@ -10,26 +10,10 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/features"
-	"starling.dev/starling/kinds/pod"
 )
 
-// essential lists the patterns of new fields without which a service must not run, such as those that isolate it. They are
-// never left out, so a cluster with an older peer refuses the project.
-var essential = []string{
-	"spec.containers.*.mounts.*.subpath",
-	"spec.containers.*.security.noNetwork", "spec.require.*", "spec.exclude.*", "spec.apart", pod.FieldPortRanges, "spec.ports.*.lastPort",
-	"spec.routes.*.allow", "spec.routes.*.auth.basic", "spec.routes.*.auth.forward", "spec.routes.*.auth.copyHeaders",
-	"spec.routes.*.stripPath", "spec.routes.*.https.enabled", "spec.https.enabled", "spec.tls.passthrough", "spec.to.outside",
-	"spec.redirects.*.exact", "spec.routes.*.auth.askFirst",
-}
-
-// restrict records a setting that restricts a service. Its field can't be essential, because it also holds Docker's defaults.
-func (p place) restrict(field string) {
-	p.of.restrictions = append(p.of.restrictions, p.path+"."+field)
-}
-
 // fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then runs as it does in that
-// peer's release. It fails if the service would lose a restriction that the files state.
+// peer's release.
 func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	machines, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
 	if err != nil {
@@ -39,10 +23,6 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	for _, m := range machines.GetObjects() {
 		if !features.Lacks(m.GetStatus(), features.Latest()) || m.GetDeleting() {
 			continue
-		}
-		if len(p.restrictions) > 0 && features.Lacks(m.GetStatus(), features.Docker) {
-			return fmt.Errorf("%s: the peer of %s is too old for this; run `peer upgrade`, or %s",
-				strings.Join(unique(p.restrictions), ", "), m.GetKey().GetName(), withoutIsolation)
 		}
 		if err := p.refuseMisread(m); err != nil {
 			return err
@@ -75,7 +55,7 @@ func (p *Project) dropUnknown(machine api.Fields) (patterns []string) {
 	for key, fields := range p.Objects {
 		for path := range fields {
 			field, _ := kinds.Catalog().FieldOf(key.Kind, path)
-			if features.Lacks(machine, features.Since(kinds.Catalog(), key.Kind, path)) && !slices.Contains(essential, field.Path) {
+			if features.Lacks(machine, features.Since(kinds.Catalog(), key.Kind, path)) {
 				delete(fields, path)
 				patterns = append(patterns, field.Path)
 			}

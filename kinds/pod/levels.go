@@ -9,8 +9,8 @@ import (
 	"starling.dev/starling/sched"
 )
 
-// avoidOldPeers gives a fault to the machines whose peers would ignore a field of a pod. Such a machine can have joined, or have gone
-// back to its old program, after the field was written.
+// avoidOldPeers gives a fault to the machines whose peers would ignore a field of a pod, or are below [features.Floor]. Such a
+// machine can have joined, returned, or gone back to its old program, after the field was written.
 func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) {
 	for _, o := range v.Objects("Machine") {
 		status := o.Select("status.version", features.Field)
@@ -19,7 +19,12 @@ func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) 
 		}
 
 		i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == o.Key.Name })
-		if unknown := unknownField(spec, status); i >= 0 && unknown != "" {
+		unknown := unknownField(spec, status)
+		switch {
+		case i < 0:
+		case features.Lacks(status, features.Floor):
+			machines[i].Fault = "has a peer that is older than " + features.FloorRelease
+		case unknown != "":
 			machines[i].Fault = "has a peer that is too old for " + unknown
 		}
 	}

@@ -13,7 +13,8 @@ import (
 func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 	c, in := kindtest.NewCluster(), kindtest.Inputs(nil)
 	for _, m := range c.All {
-		m.Results["inventory"].Outputs["status.version"] = `"0.1.0"`
+		m.Results["inventory"].Outputs["status.version"] = `"0.4.0"`
+		m.Results["inventory"].Outputs[features.Field] = api.Int(features.Floor)
 	}
 	spec := api.Fields{"spec.containers.app.image": `"a"`}
 	c.All = append(c.All, &lifecycle.Object{Key: in.Key, ID: in.ID, Fields: spec})
@@ -21,9 +22,9 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 		t.Fatalf("without a new field: %v", err)
 	}
 
-	spec[FieldAlias] = "true"
+	spec[FieldMetadata] = "true"
 	_, err := schedule(c, in)
-	const tooOld = "has a peer that is too old for spec.network.alias"
+	const tooOld = "has a peer that is too old for spec.network.metadata"
 	if e := kindtest.Failure(t, err); e.Message != "no machine fits: a "+tooOld+"; b "+tooOld {
 		t.Errorf("got %s: %s", e.Code, e.Message)
 	}
@@ -34,6 +35,20 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Latest())
 	if out, err := schedule(c, in); err != nil || out.String("status.machine") != "b" {
 		t.Errorf("after the upgrade of b: %v, %v", out, err)
+	}
+}
+
+func TestNoPodGoesToAPeerBelowTheFloor(t *testing.T) {
+	c, in := kindtest.NewCluster(), kindtest.Inputs(nil)
+	for _, m := range c.All {
+		m.Results["inventory"].Outputs["status.version"] = `"0.3.0"`
+	}
+	c.All = append(c.All, &lifecycle.Object{Key: in.Key, ID: in.ID, Fields: api.Fields{"spec.containers.app.image": `"a"`}})
+
+	_, err := schedule(c, in)
+	const tooOld = "has a peer that is older than 0.4.0"
+	if e := kindtest.Failure(t, err); e.Message != "no machine fits: a "+tooOld+"; b "+tooOld {
+		t.Errorf("got %s: %s", e.Code, e.Message)
 	}
 }
 

@@ -1,8 +1,7 @@
-package stephost
+package host
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"time"
 
@@ -19,7 +18,7 @@ type RecordKeeper interface {
 
 // Records is the desired state of a site's records.
 type Records struct {
-	Provider string  // host.DNSCloudflare or host.DNSRFC2136
+	Provider string  // DNSCloudflare or DNSRFC2136
 	Secret   api.Key // has the provider's credentials
 	Server   string  // for RFC 2136, with or without a port
 
@@ -47,12 +46,4 @@ type HostRecords struct {
 	Foreign []netip.Addr
 	// Alias is the target of a CNAME record, or "".
 	Alias string
-}
-
-// NoRecords fails the step that keeps a site's records.
-type NoRecords struct{}
-
-// KeepRecords implements [RecordKeeper].
-func (NoRecords) KeepRecords(context.Context, Records) (KeptRecords, error) {
-	return KeptRecords{}, errors.New("this machine can't change DNS records")
 }

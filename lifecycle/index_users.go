@@ -1,19 +1,18 @@
-package lookup
+package lifecycle
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/lifecycle"
 )
 
 // PossibleUsers returns the objects of a kind that may use a config or a secret, sorted by key, without children and deleted ones,
-// and without one-off pods, which no change of it affects. [lifecycle.Kind.Uses] decides whether they do.
-func PossibleUsers(v lifecycle.View, kind *lifecycle.Kind, source api.Key) []*lifecycle.Object {
+// and without one-off pods, which no change of it affects. [Kind.Uses] decides whether they do.
+func PossibleUsers(v View, kind *Kind, source api.Key) []*Object {
 	if kind.Uses == nil {
 		return nil
 	}
 
 	sources := kind.Sources
-	bySource := Index{Name: "sources", Terms: func(o *lifecycle.Object) (terms []string) {
+	bySource := Index{Name: "sources", Terms: func(o *Object) (terms []string) {
 		switch {
 		case o.Deleted || o.Fields.String("spec.parent.object") != "" || o.Fields.Has("spec.oneOff"):
 			return nil
