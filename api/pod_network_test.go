@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 )
 
 // TestNetworkRules shows that mistakes in a pod's additional interfaces and routes are reported
@@ -59,7 +59,7 @@ func TestNetworkRules(t *testing.T) {
 		})
 	}
 	f := base.Clone()
-	f["spec.network.ipv4"], f[route+".to"] = api.Str(host.IPv4None), api.Str("0.0.0.0/0")
+	f["spec.network.ipv4"], f[route+".to"] = api.Str(netstack.IPv4None), api.Str("0.0.0.0/0")
 	f[routes+"six.to"], f[routes+"six.interface"], f[routes+"six.via"] = api.Str("2001:db8:9::/48"), api.Str("storage"), api.Str("fe80::1")
 	if problems := builtin.Validate("Pod", f); len(problems) > 0 {
 		t.Errorf("a pod without IPv4 of its own may have its default route elsewhere, and a link-local next hop: %v", problems)

@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/netstack"
 )
 
 const localhost = "127.0.0.1"
@@ -107,7 +108,7 @@ type planner interface {
 
 // isListedOutOfSight reports whether a namespace that the caller can't read lists a port. Only a refusal shows that, so it plans a
 // bare workload with and without the port. The apply reports all other errors.
-func isListedOutOfSight(ctx context.Context, c Cluster, key api.Key, port host.HostPort) bool {
+func isListedOutOfSight(ctx context.Context, c Cluster, key api.Key, port netstack.PodPort) bool {
 	cluster, canPlan := c.(planner)
 	if !canPlan {
 		return false

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/facts"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/peer"
@@ -64,7 +65,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		Deadlines: &facts.Deadlines{Core: d.core, Volumes: d.volumes, LastUse: d.mesh.TokenUses.Last},
 
 		Faults:   facts.FaultCheck(faults, d.pressure.Changed(), d.containerd != nil),
-		Sleep:    d.sleeper.Check(),
+		Sleep:    sleepCheck(d.sleeper),
 		Ports:    d.relays.Check(),
 		Advice:   d.advisor.Findings,
 		Updates:  d.updater.Findings,
@@ -95,4 +96,10 @@ func (d *Daemon) newAlertSender() *alerting.Sender {
 			return server.Survey(ctx, d.api, namespace)
 		},
 	})
+}
+
+func sleepCheck(s *sleep.Sleeper) observe.Check {
+	check := observe.NewCheck("the sleep of pods", 0, s.Findings)
+	check.Changed = s.Changed()
+	return check
 }

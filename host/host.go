@@ -168,56 +168,14 @@ type ContainerStatus struct {
 type Network interface {
 	// Attach creates the pod's network namespace with its address, and returns the path of the
 	// namespace. It is idempotent: it repairs what is missing and keeps the rest. It returns a
-	// *PortInUse if another program uses a host port, and a *LinkMissing if an interface needs a
+	// *PortInUse if another program uses a host port, and a *netstack.LinkMissing if an interface needs a
 	// link that the machine lacks. Everything else is connected even then.
-	Attach(ctx context.Context, pod PodNetwork) (netnsPath string, err error)
+	Attach(ctx context.Context, pod netstack.PodNetwork) (netnsPath string, err error)
 	// Detach removes the namespace and everything else that Attach created. It is idempotent.
 	Detach(ctx context.Context, podID string) error
 	// Routes sets the machine's routes to the prefixes of other machines, and removes all other
 	// routes of this program. It is idempotent, and adopts the routes of an earlier run.
-	Routes(ctx context.Context, plan RoutePlan) error
-}
-
-// Values of PodNetwork.IPv4.
-const (
-	IPv4Masquerade = "masquerade"
-	IPv4CLAT       = "clat"
-	IPv4None       = "none"
-)
-
-// PodNetwork is the desired network of one pod.
-type PodNetwork struct {
-	ID      string
-	Name    string
-	Address netip.Addr // the pod's one IPv6 address
-	IPv4    string     // one of the IPv4 constants
-	// IPv4Names makes the pod's relay serve [netstack.Aliases].
-	IPv4Names bool
-	// Alias is the pod's IPv4 alias, or zero. It replaces the address of IPv4Masquerade.
-	Alias netip.Addr
-	// HostPorts are the ports of the machine that lead to the pod.
-	HostPorts []HostPort
-	// Interfaces are the pod's additional links, sorted by name. The machine finds out whether each
-	// is attached to a bridge, and the MTU.
-	Interfaces []netstack.Interface
-}
-
-// HostPort is a port of the machine that leads to a port of a pod.
-type HostPort struct {
-	Name      string
-	Host, Pod uint16
-}
-
-// LinkMissing is the error for an interface of a pod whose link on the machine is missing or
-// unusable.
-type LinkMissing struct {
-	Interface, Link string
-	Why             string // "there is no such link"
-}
-
-// Error names the interface, the link and the problem.
-func (e *LinkMissing) Error() string {
-	return fmt.Sprintf("interface %s attaches to %s: %s", e.Interface, e.Link, e.Why)
+	Routes(ctx context.Context, plan netstack.RoutePlan) error
 }
 
 // PortInUse is the error for a host port of a pod on which a program listens.
@@ -242,23 +200,6 @@ func (e *PortInUse) Error() string { return fmt.Sprintf("port %d %s %s", e.Port,
 
 // InUse is part of the message of a [PortInUse].
 const InUse = "is in use on the host by"
-
-// RoutePlan is the desired state of the machine's part of the cluster network.
-type RoutePlan struct {
-	Own     netip.Prefix // this machine's /96
-	Routes  []Route      // sorted by Prefix
-	Tunnels []TunnelPeer // the machines that are reached through tunnels
-}
-
-// Route sends a prefix (a machine's /96, or one moved pod's /128) to a machine.
-type Route struct {
-	Prefix  netip.Prefix
-	Machine string
-	Via     netip.Addr // the machine's address on the LAN
-	Tunnel  bool       // through a tunnel to the machine instead
-	// Optional says that the machine may lie about its address. It is then no error if the route can't be set.
-	Optional bool
-}
 
 // Facts describes the machine.
 type Facts interface {
@@ -338,24 +279,7 @@ func Detached(loop, machine string) string {
 // Tunnels is the machine's WireGuard device.
 type Tunnels interface {
 	// Ensure creates or removes the device, and returns what other machines must know about it, or
-	// the zero TunnelEnd if there is no device. If on is nil, the option with which the peer was
+	// the zero netstack.TunnelEnd if there is no device. If on is nil, the option with which the peer was
 	// started decides. Without that, only an exempt machine may lack a device. Ensure is idempotent.
-	Ensure(ctx context.Context, on *bool, exempt bool) (TunnelEnd, error)
-}
-
-// TunnelEnd is one end of the tunnels between machines.
-type TunnelEnd struct {
-	Key    string // public key in base64
-	Port   uint16
-	Device string // kernel | process
-	MTU    int
-	Proof  string // shows that the machine has the private key; optional
-}
-
-// TunnelPeer is another machine and the prefixes behind it.
-type TunnelPeer struct {
-	Machine  string
-	Address  netip.Addr // on the LAN
-	Prefixes []netip.Prefix
-	TunnelEnd
+	Ensure(ctx context.Context, on *bool, exempt bool) (netstack.TunnelEnd, error)
 }

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/host/hosttest"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/volumes/volumetest"
 )
 
@@ -22,7 +23,7 @@ type fakeHost struct {
 	pods    map[string]int // pod ID -> generation of its containers
 	nets    map[string]bool
 	starts  int
-	routes  host.RoutePlan
+	routes  netstack.RoutePlan
 	stuck   error // of removing containers
 	failing error
 	exit    *uint32 // containers exit at once with this code, and are not restarted
@@ -70,7 +71,7 @@ func (h *fakeHost) Ensure(_ context.Context, ref string) (string, error) {
 	return "sha256:" + ref, nil
 }
 
-func (h *fakeHost) Attach(_ context.Context, p host.PodNetwork) (string, error) {
+func (h *fakeHost) Attach(_ context.Context, p netstack.PodNetwork) (string, error) {
 	h.nets[p.ID] = true
 	return "/run/netns/" + p.ID, nil
 }
@@ -80,7 +81,7 @@ func (h *fakeHost) Detach(_ context.Context, id string) error {
 	return nil
 }
 
-func (h *fakeHost) Routes(_ context.Context, p host.RoutePlan) error {
+func (h *fakeHost) Routes(_ context.Context, p netstack.RoutePlan) error {
 	h.routes = p
 	return nil
 }

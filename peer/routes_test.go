@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/peer/wire"
 )
 
@@ -51,7 +51,9 @@ func TestANewcomerRoutesToAPodThatWasCreatedAgainAndHasMoved(t *testing.T) {
 	c.run(10 * time.Second)
 
 	address := netip.MustParseAddr(c.status(3, "web").String("status.address"))
-	isRoute := func(r host.Route) bool { return r.Prefix == netip.PrefixFrom(address, 128) && r.Machine == "m2" }
+	isRoute := func(r netstack.MachineRoute) bool {
+		return r.Prefix == netip.PrefixFrom(address, 128) && r.Machine == "m2"
+	}
 	if routes := newcomer.host.routes.Routes; !slices.ContainsFunc(routes, isRoute) {
 		t.Errorf("the newcomer has the routes %v, want one to %s on m2", routes, address)
 	}

@@ -9,6 +9,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/pastforks"
 	"starling.dev/starling/server"
 )
 
@@ -43,7 +44,7 @@ func TestAlertsHearOfNoForkButOfALaterProjectWithItsName(t *testing.T) {
 	m.admin.write(deletion)
 	hears("after its end", false)
 	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) {
-		if fork.Is(c.Cluster(nil), "pr") || !fork.Membership(c.Incarnations)(api.Key{Kind: "Pod", Namespace: "pr", Name: "own"}) {
+		if fork.Is(c.Cluster(nil), "pr") || !pastforks.Membership(c.Incarnations)(api.Key{Kind: "Pod", Namespace: "pr", Name: "own"}) {
 			t.Error("the fork should be gone, and its deleted pod should still count as a part of it")
 		}
 	}))

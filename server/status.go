@@ -86,7 +86,7 @@ func (r *statusRead) finish(c *peer.Core, done bool) *api.Error {
 			}
 		}
 	}
-	isRemark := func(p explain.Problem) bool { return p.Severity < finding.Warning && !p.Intended }
+	isRemark := func(p finding.Problem) bool { return p.Severity < finding.Warning && !p.Intended }
 	r.out.Problems = present.Problems(c, slices.DeleteFunc(explain.Problems(r.explainer, r.seen), isRemark))
 	return nil
 }

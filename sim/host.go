@@ -32,8 +32,8 @@ type simHost struct {
 	memory  int64
 	images  map[string]bool
 	pods    map[string]*instance
-	nets    map[string]host.PodNetwork // by pod ID
-	routes  host.RoutePlan
+	nets    map[string]netstack.PodNetwork // by pod ID
+	routes  netstack.RoutePlan
 	pids    uint32
 	volumes volumetest.Disk
 	sync    *syncStore // extends volumes; nil without [Config.Sync]
@@ -88,14 +88,14 @@ func newHost(m *machine) *simHost {
 	}
 	return &simHost{
 		m: m, cpu: cpu, memory: memory,
-		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]host.PodNetwork{}, leases: map[string]host.Lease{}, guards: map[string]*guard{},
+		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]netstack.PodNetwork{}, leases: map[string]host.Lease{}, guards: map[string]*guard{},
 		made: map[made]bool{}, notes: map[string]map[string][2]string{}, volumes: m.newVolumes(), imageVolumes: map[string]string{},
 	}
 }
 
 // powerOff ends everything that runs. Images and volumes stay, since they are on disk.
 func (h *simHost) powerOff() {
-	h.pods, h.nets, h.routes = map[string]*instance{}, map[string]host.PodNetwork{}, host.RoutePlan{}
+	h.pods, h.nets, h.routes = map[string]*instance{}, map[string]netstack.PodNetwork{}, netstack.RoutePlan{}
 	h.guards = map[string]*guard{}
 	clear(h.made)
 	clear(h.notes)
@@ -322,17 +322,17 @@ func (h *simHost) NotedImage(podID, container, resolution string) string {
 
 type hostNetwork struct{ h *simHost }
 
-func (n hostNetwork) Attach(_ context.Context, p host.PodNetwork) (string, error) {
+func (n hostNetwork) Attach(_ context.Context, p netstack.PodNetwork) (string, error) {
 	n.h.checkPorts(p)
 	n.h.nets[p.ID] = p
 	return "/run/netns/" + p.ID, nil
 }
 
 // checkPorts checks invariant 6 for host ports: each leads to only one pod.
-func (h *simHost) checkPorts(p host.PodNetwork) {
+func (h *simHost) checkPorts(p netstack.PodNetwork) {
 	for _, id := range slices.Sorted(maps.Keys(h.nets)) {
 		for _, have := range h.nets[id].HostPorts {
-			taken := slices.ContainsFunc(p.HostPorts, func(want host.HostPort) bool { return want.Host == have.Host })
+			taken := slices.ContainsFunc(p.HostPorts, func(want netstack.PodPort) bool { return want.Host == have.Host })
 			if id != p.ID && taken {
 				h.m.w.fail(6, "%s connects pod %s to host port %d, which leads to pod %s", h.m.name, p.ID, have.Host, id)
 			}
@@ -351,7 +351,7 @@ func (n hostNetwork) Detach(_ context.Context, id string) error {
 	return nil
 }
 
-func (n hostNetwork) Routes(_ context.Context, p host.RoutePlan) error {
+func (n hostNetwork) Routes(_ context.Context, p netstack.RoutePlan) error {
 	n.h.routes = p
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -175,7 +176,7 @@ func TestAStopForADrainIsOnlyANotice(t *testing.T) {
 
 	for range 3 { // beyond the time limit of the deployment's step
 		problems := explain.Problems(explain.New(m.core, explain.Input{Now: m.clock()}), m.core.List(""))
-		if len(problems) == 0 || slices.ContainsFunc(problems, func(p explain.Problem) bool { return !p.Intended }) {
+		if len(problems) == 0 || slices.ContainsFunc(problems, func(p finding.Problem) bool { return !p.Intended }) {
 			t.Errorf("the problems are %+v", problems)
 		}
 		s.runFor(6 * time.Minute)

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 )
 
@@ -29,7 +30,7 @@ func (m *machine) hasIntendedProblem(object string) bool {
 	for !x.Done() {
 		x.Next()
 	}
-	return slices.ContainsFunc(explain.Problems(x.Explainer, x.Seen), func(p explain.Problem) bool {
+	return slices.ContainsFunc(explain.Problems(x.Explainer, x.Seen), func(p finding.Problem) bool {
 		return p.Intended && p.Object.String() == object
 	})
 }

@@ -89,7 +89,7 @@ func TestASilentMachineIsOneProblem(t *testing.T) {
 }
 
 // problem returns the problem with an ID that a machine sees.
-func (s scenario) problem(t *testing.T, at *machine, id string) explain.Problem {
+func (s scenario) problem(t *testing.T, at *machine, id string) finding.Problem {
 	t.Helper()
 	x := explain.NewExamination(at.explainer())
 	for !x.Done() {
@@ -101,7 +101,7 @@ func (s scenario) problem(t *testing.T, at *machine, id string) explain.Problem 
 		}
 	}
 	t.Fatalf("%s sees %q, want %s", at.name, at.problems(), id)
-	return explain.Problem{}
+	return finding.Problem{}
 }
 
 func TestAFailureKeepsItsTime(t *testing.T) {

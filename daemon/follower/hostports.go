@@ -239,7 +239,7 @@ func (f *Follower) lead() error {
 
 // AdmitPorts fails if another program on the machine uses a host port of the pod, unless that port already
 // leads to the pod.
-func (f *Follower) AdmitPorts(pod host.PodNetwork) error {
+func (f *Follower) AdmitPorts(pod netstack.PodNetwork) error {
 	if len(pod.HostPorts) == 0 {
 		return nil
 	}

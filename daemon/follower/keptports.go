@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -61,7 +60,7 @@ func (f *Follower) readKeptPorts(c lifecycle.Cluster) {
 }
 
 // portsTo returns the ports of the machine for some host ports of a pod at an address. Their IPv4 addresses are not set.
-func (k *keptPorts) portsTo(o *lifecycle.Object, address netip.Addr, ports []host.HostPort) (list []netstack.HostPort) {
+func (k *keptPorts) portsTo(o *lifecycle.Object, address netip.Addr, ports []netstack.PodPort) (list []netstack.HostPort) {
 	kept, named := k.byPod[o.Key], pod.ProtocolsOf(o.Fields)
 	for _, p := range ports {
 		list = append(list, netstack.HostPort{
@@ -89,7 +88,7 @@ func (f *Follower) lookingLocal() (list []netip.Addr) {
 
 // SeparatesVisitors reports whether the relay of a pod must show clients from outside under another address than pods. Pods with
 // public addresses look like such clients, so among them it does so only in those with host ports.
-func (f *Follower) SeparatesVisitors(p host.PodNetwork) bool {
+func (f *Follower) SeparatesVisitors(p netstack.PodNetwork) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
@@ -16,7 +15,7 @@ func (c Config) source(p service.Pod) policy.Source {
 	if c.PodNAT64 != nil {
 		s.NAT64 = c.PodNAT64(p.ID)
 	}
-	s.Pending = p.IPv4 == host.IPv4CLAT && len(s.NAT64) == 0
+	s.Pending = p.IPv4 == netstack.IPv4CLAT && len(s.NAT64) == 0
 	return s
 }
 

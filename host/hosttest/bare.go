@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 )
 
 // ErrLacking is the error of a part that a fake machine lacks.
@@ -59,8 +60,8 @@ func (Bare) Prefetch(context.Context, host.Volume, string, []string) error { ret
 
 type noDevice struct{}
 
-func (noDevice) Ensure(context.Context, *bool, bool) (host.TunnelEnd, error) {
-	return host.TunnelEnd{}, nil
+func (noDevice) Ensure(context.Context, *bool, bool) (netstack.TunnelEnd, error) {
+	return netstack.TunnelEnd{}, nil
 }
 
 type noData struct{}

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 )
 
 // bounds limit how many pods a rollout or a move may add or take out of service.
@@ -54,8 +54,8 @@ func movesAlone(s state) bool {
 // exclusion returns what keeps a pod with one spec from the machine of a pod with another, or "".
 func exclusion(spec, other api.Fields) string {
 	theirs := pod.HostPorts(other)
-	collides := func(p host.HostPort) bool {
-		return slices.ContainsFunc(theirs, func(q host.HostPort) bool { return p.Host == q.Host })
+	collides := func(p netstack.PodPort) bool {
+		return slices.ContainsFunc(theirs, func(q netstack.PodPort) bool { return p.Host == q.Host })
 	}
 
 	switch a, b := fields.PodSpec(spec), fields.PodSpec(other); {

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/host/hosttest"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/volumes/volumetest"
 )
 
@@ -20,7 +21,7 @@ type Host struct {
 	Specs []host.ContainerSpec
 	Pod   host.PodSandbox
 	Disk  volumetest.Disk
-	Plan  host.RoutePlan
+	Plan  netstack.RoutePlan
 	Full  string // the message for a full disk, or empty
 	// Rebuilt is part of the digest of every tag. Change it to simulate a rebuilt image.
 	Rebuilt string
@@ -82,13 +83,13 @@ func (c containers) Ensure(_ context.Context, pod host.PodSandbox, specs []host.
 
 func (c containers) Remove(context.Context, string) error { return c.h.Fails["remove"] }
 
-func (n network) Attach(_ context.Context, pod host.PodNetwork) (string, error) {
+func (n network) Attach(_ context.Context, pod netstack.PodNetwork) (string, error) {
 	return "/run/netns/" + pod.ID, n.h.Fails["network"]
 }
 
 func (n network) Detach(context.Context, string) error { return n.h.Fails["network"] }
 
-func (n network) Routes(_ context.Context, plan host.RoutePlan) error {
+func (n network) Routes(_ context.Context, plan netstack.RoutePlan) error {
 	n.h.Plan = plan
 	return n.h.Fails["network"]
 }

@@ -20,6 +20,7 @@ import (
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 )
 
 // Kind returns the kind Machine. A drained machine runs all steps of a ready one. The
@@ -184,7 +185,7 @@ func routes() lifecycle.Loop {
 }
 
 func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	plan := host.RoutePlan{Own: h.Facts().OwnPrefix()}
+	plan := netstack.RoutePlan{Own: h.Facts().OwnPrefix()}
 	tunnelled := in.Fields.String("status.wireguard.key") != ""
 	machines := in.Fields.Keys("cluster.routes")
 	for _, machine := range machines {
@@ -194,7 +195,7 @@ func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		}
 		addRoutes(&plan, m, tunnelled && m.Key != "")
 	}
-	slices.SortFunc(plan.Routes, func(a, b host.Route) int { return strings.Compare(a.Prefix.String(), b.Prefix.String()) })
+	slices.SortFunc(plan.Routes, func(a, b netstack.MachineRoute) int { return strings.Compare(a.Prefix.String(), b.Prefix.String()) })
 	if err := h.Network().Routes(ctx, plan); err != nil {
 		return nil, fmt.Errorf("set the routes of %s: %w", in.Machine, err)
 	}
@@ -207,9 +208,9 @@ func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 }
 
 // addRoutes adds the prefixes behind another machine, by its address or through a tunnel.
-func addRoutes(p *host.RoutePlan, m host.TunnelPeer, tunnel bool) {
+func addRoutes(p *netstack.RoutePlan, m netstack.TunnelPeer, tunnel bool) {
 	for _, prefix := range m.Prefixes {
-		p.Routes = append(p.Routes, host.Route{Prefix: prefix, Machine: m.Machine, Via: m.Address, Tunnel: tunnel})
+		p.Routes = append(p.Routes, netstack.MachineRoute{Prefix: prefix, Machine: m.Machine, Via: m.Address, Tunnel: tunnel})
 	}
 	if tunnel {
 		p.Tunnels = append(p.Tunnels, m)
@@ -217,7 +218,7 @@ func addRoutes(p *host.RoutePlan, m host.TunnelPeer, tunnel bool) {
 }
 
 // parseRoutes parses a machine's address, its tunnel end if it has one, and the prefixes behind it.
-func parseRoutes(machine string, list []string) (m host.TunnelPeer, err error) {
+func parseRoutes(machine string, list []string) (m netstack.TunnelPeer, err error) {
 	if len(list) == 0 {
 		return m, fmt.Errorf("%s has neither an address nor prefixes", machine)
 	}

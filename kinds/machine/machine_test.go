@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 )
 
 // tunnelled gives a machine a tunnel end.
@@ -30,20 +31,20 @@ type tunnelHost struct {
 	*kindtest.Host
 	asked  []*bool
 	exempt bool
-	end    host.TunnelEnd
+	end    netstack.TunnelEnd
 	err    error
 }
 
 func (h *tunnelHost) Tunnels() host.Tunnels { return h }
 
-func (h *tunnelHost) Ensure(_ context.Context, on *bool, exempt bool) (host.TunnelEnd, error) {
+func (h *tunnelHost) Ensure(_ context.Context, on *bool, exempt bool) (netstack.TunnelEnd, error) {
 	h.asked = append(h.asked, on)
 	h.exempt = exempt
 	return h.end, h.err
 }
 
 func TestTunnelEnd(t *testing.T) {
-	end := host.TunnelEnd{Key: "K=", Port: 51820, Device: "process", MTU: 1420}
+	end := netstack.TunnelEnd{Key: "K=", Port: 51820, Device: "process", MTU: 1420}
 	fake := &tunnelHost{Host: kindtest.NewHost(), end: end}
 	for fields, want := range map[string]string{"": "nil", "true": "true", "false": "false"} {
 		in := kindtest.Inputs(api.Fields{})
@@ -62,7 +63,7 @@ func TestTunnelEnd(t *testing.T) {
 			t.Errorf("spec.wireguard %q: the host was told %s, want %s", fields, got, want)
 		}
 	}
-	fake.end = host.TunnelEnd{}
+	fake.end = netstack.TunnelEnd{}
 	if out, err := tunnelEnd(context.Background(), fake, kindtest.Inputs(api.Fields{})); err != nil || len(out) != 0 {
 		t.Errorf("a machine without a device tells %v (%v)", out, err)
 	}

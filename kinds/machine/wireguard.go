@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 )
 
 // fieldKeyProof has the proof that the machine holds the private half of its WireGuard key. A member's false one is dropped.
@@ -93,11 +94,11 @@ func TunnelOf(machine *lifecycle.Object) string {
 	return fmt.Sprintf("%s%s:%d", tunnelMark, key, status.Int("status.wireguard.port"))
 }
 
-func parseEnd(s string) (end host.TunnelEnd, err error) {
+func parseEnd(s string) (end netstack.TunnelEnd, err error) {
 	key, port, _ := strings.Cut(s, ":")
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || key == "" {
 		return end, fmt.Errorf("%q is not a key and a port", s)
 	}
-	return host.TunnelEnd{Key: key, Port: uint16(n)}, nil
+	return netstack.TunnelEnd{Key: key, Port: uint16(n)}, nil
 }

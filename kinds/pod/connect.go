@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 )
 
 // networkReads are the fields that the step network reads.
@@ -69,7 +70,7 @@ func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 	}
 
 	ports := HostPorts(in.Fields)
-	path, err := h.Network().Attach(ctx, host.PodNetwork{
+	path, err := h.Network().Attach(ctx, netstack.PodNetwork{
 		ID: in.ID, Name: in.Key.Name, Address: address, Alias: alias.In(in.Fields), HostPorts: ports,
 		IPv4: r.Spec.Network().IPv4(), IPv4Names: r.Spec.Network().IPv4Names(), Interfaces: Interfaces(in.Fields),
 	})
@@ -95,7 +96,7 @@ func attachFailure(err error, machine string) error {
 		}
 		return &lifecycle.Error{Code: code, Message: other.Error() + " on " + machine, Wait: true}
 	}
-	if missing, ok := errors.AsType[*host.LinkMissing](err); ok {
+	if missing, ok := errors.AsType[*netstack.LinkMissing](err); ok {
 		return &lifecycle.Error{Code: api.LinkMissing, Message: missing.Error() + " on " + machine, Wait: true}
 	}
 	return fmt.Errorf("connect the pod on %s: %w", machine, err)

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/sched"
 )
 
@@ -21,21 +22,21 @@ func HasHostPorts(f api.Fields) bool {
 }
 
 // HostPorts returns the host ports of a pod's spec, sorted by number. Those of a range have no name.
-func HostPorts(f api.Fields) (list []host.HostPort) {
+func HostPorts(f api.Fields) (list []netstack.PodPort) {
 	if !HasHostPorts(f) {
 		return nil
 	}
 	list = append(rangePorts(f), mappedPorts(f, "hostPorts")...)
-	slices.SortFunc(list, func(a, b host.HostPort) int { return cmp.Compare(a.Host, b.Host) })
+	slices.SortFunc(list, func(a, b netstack.PodPort) int { return cmp.Compare(a.Host, b.Host) })
 	return list
 }
 
 // mappedPorts returns the ports of the machine that the containers name in a group of fields.
-func mappedPorts(f api.Fields, group string) (list []host.HostPort) {
+func mappedPorts(f api.Fields, group string) (list []netstack.PodPort) {
 	for _, name := range f.Keys("spec.containers") {
 		at := api.Child("spec.containers", name) + "."
 		for _, port := range f.Keys(at + group) {
-			list = append(list, host.HostPort{
+			list = append(list, netstack.PodPort{
 				Name: port, Host: uint16(f.Int(api.Child(at+group, port))), Pod: uint16(f.Int(api.Child(at+"ports", port))),
 			})
 		}
@@ -44,10 +45,10 @@ func mappedPorts(f api.Fields, group string) (list []host.HostPort) {
 }
 
 // ConnectedPorts returns those host ports of a pod that its step network has applied. The spec may have been edited since.
-func ConnectedPorts(o *lifecycle.Object) []host.HostPort {
+func ConnectedPorts(o *lifecycle.Object) []netstack.PodPort {
 	made := o.Results["network"].Outputs
 	rangesApply := made[connectedRanges] == o.Fields[FieldPortRanges]
-	return slices.DeleteFunc(HostPorts(o.Fields), func(p host.HostPort) bool {
+	return slices.DeleteFunc(HostPorts(o.Fields), func(p netstack.PodPort) bool {
 		if p.Name == "" {
 			return !rangesApply
 		}

@@ -2,8 +2,8 @@ package pod
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/netstack"
 )
 
 // loopbackFields are read by no step, so a port that is taken keeps no pod from running.
@@ -23,7 +23,7 @@ var loopbackDocs = []finding.Doc{
 }
 
 // LoopbackPorts returns the ports at 127.0.0.1 that a pod's spec asks for.
-func LoopbackPorts(f api.Fields) []host.HostPort {
+func LoopbackPorts(f api.Fields) []netstack.PodPort {
 	if !mentions(f, ".loopbackPorts.") {
 		return nil
 	}

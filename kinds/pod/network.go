@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/netstack"
 )
@@ -60,7 +59,7 @@ func aliasRules(f api.Fields, add api.Report) {
 		return
 	}
 
-	if mode := f.String("spec.network.ipv4"); mode != "" && mode != host.IPv4Masquerade {
+	if mode := f.String("spec.network.ipv4"); mode != "" && mode != netstack.IPv4Masquerade {
 		add(FieldAlias, "a pod with ipv4: %s has no IPv4 address on eth0; leave one of the two out", mode)
 	}
 	if shares(f, "network") {
@@ -109,7 +108,7 @@ func podRouteRules(f api.Fields, at string, interfaces []string, reached map[net
 		add(at+".to", "%s has bits beyond its length; did you mean %s?", s, to.Masked())
 	case to.Bits() == 0 && to.Addr().Is6():
 		add(at+".to", "the IPv6 default route belongs to the cluster's network; write the prefixes that this interface should reach")
-	case to.Bits() == 0 && f.String("spec.network.ipv4") != host.IPv4None:
+	case to.Bits() == 0 && f.String("spec.network.ipv4") != netstack.IPv4None:
 		add(at+".to", "the IPv4 default route goes through the pod's machine; set spec.network.ipv4: none, or write the prefixes that this interface should reach")
 	}
 	if other, ok := reached[to.Masked()]; ok {

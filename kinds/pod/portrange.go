@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/netstack"
 )
 
 const (
@@ -60,7 +61,7 @@ func ClusterUser(port int) string {
 const allPorts = 1<<16 - 1
 
 // rangePorts returns each port of a spec's ranges, except the cluster's default ports. They have no names.
-func rangePorts(f api.Fields) (list []host.HostPort) {
+func rangePorts(f api.Fields) (list []netstack.PodPort) {
 	for _, s := range fields.PodSpecNetwork(f).PortRanges() {
 		// Rights are checked before validation, so overlapping ranges must not grow the list.
 		if len(list) > allPorts {
@@ -69,7 +70,7 @@ func rangePorts(f api.Fields) (list []host.HostPort) {
 		r, _ := parsePortRange(s) // validation reports the error
 		for i := range r.count {
 			if ClusterUser(r.host+i) == "" {
-				list = append(list, host.HostPort{Host: uint16(r.host + i), Pod: uint16(r.pod + i)})
+				list = append(list, netstack.PodPort{Host: uint16(r.host + i), Pod: uint16(r.pod + i)})
 			}
 		}
 	}

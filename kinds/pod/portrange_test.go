@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 )
 
 func TestRangesAreHostPorts(t *testing.T) {
 	f := api.Fields{FieldPortRanges: api.List("30000-30001:10000-10001", "40000-65535")}
 	ports := HostPorts(f)
-	if len(ports) != 25537 || ports[1] != (host.HostPort{Host: 30001, Pod: 10001}) || Reservation(f).Ports[65535] != 1 {
+	if len(ports) != 25537 || ports[1] != (netstack.PodPort{Host: 30001, Pod: 10001}) || Reservation(f).Ports[65535] != 1 {
 		t.Errorf("%d ports, beginning with %v", len(ports), ports[:2])
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/netstack"
 )
 
 // PortFirewalled is the code of a finding that any machine with a host port of the workload can have.
@@ -45,7 +45,7 @@ func HostRuns(f api.Fields) []PortRun {
 // LoopbackRuns returns the ports at 127.0.0.1 of a pod's spec.
 func LoopbackRuns(f api.Fields) []PortRun { return singleRuns(LoopbackPorts(f)) }
 
-func singleRuns(ports []host.HostPort) (list []PortRun) {
+func singleRuns(ports []netstack.PodPort) (list []PortRun) {
 	for _, p := range ports {
 		list = append(list, PortRun{p.Host, p.Host})
 	}

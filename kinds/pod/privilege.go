@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 )
 
 var byHostPort = lifecycle.Index{Name: "host ports", Terms: func(o *lifecycle.Object) []string {
@@ -46,9 +46,11 @@ func foreignPorts(d *lifecycle.Draft, r lifecycle.Edited) string {
 }
 
 // machinePorts returns the host ports of a spec, and its ports at 127.0.0.1. A host port answers there too.
-func machinePorts(f api.Fields) []host.HostPort { return slices.Concat(HostPorts(f), LoopbackPorts(f)) }
+func machinePorts(f api.Fields) []netstack.PodPort {
+	return slices.Concat(HostPorts(f), LoopbackPorts(f))
+}
 
-func addedPorts(before, after []host.HostPort) map[uint16]bool {
+func addedPorts(before, after []netstack.PodPort) map[uint16]bool {
 	added := map[uint16]bool{}
 	for _, p := range after {
 		added[p.Host] = true

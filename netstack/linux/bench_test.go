@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 )
 
 // BenchmarkAttach sets up one pod's network after another: namespace, links, addresses, routes and
@@ -73,7 +73,7 @@ func BenchmarkRoutes(b *testing.B) {
 	via := plan.Routes[0].Via
 	for i := range 10_000 {
 		id := []byte{9, 9, 9, byte(i >> 16), byte(i >> 8), byte(i)}
-		plan.Routes = append(plan.Routes, host.Route{Prefix: prefixOf(c, id), Machine: "x", Via: via})
+		plan.Routes = append(plan.Routes, netstack.MachineRoute{Prefix: prefixOf(c, id), Machine: "x", Via: via})
 	}
 	check(b, m.Routes(b.Context(), plan))
 	for b.Loop() {

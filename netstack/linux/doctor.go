@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/firewall"
@@ -204,7 +203,7 @@ func (n *Network) checkSysctls(uplinks []string) []Finding {
 
 // linksForIPv6 returns the links on which pods need IPv6: those to machines without a tunnel, and in mode lan the uplinks.
 // The plan may be nil.
-func (n *Network) linksForIPv6(plan *host.RoutePlan, state machineState, uplinks []string) (links []string) {
+func (n *Network) linksForIPv6(plan *netstack.RoutePlan, state machineState, uplinks []string) (links []string) {
 	if n.cfg.Mode == Lan {
 		return uplinks
 	}

@@ -17,7 +17,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/linuxtest"
@@ -182,8 +181,8 @@ func tunnelled(t *testing.T, before string) (a, b *machine) {
 	for _, ends := range [][2]*machine{{a, b}, {b, a}} {
 		m, other := ends[0], ends[1]
 		m.sh(t, "ip link set slwg arp off mtu 1420 up")
-		route := host.Route{Prefix: other.own, Machine: other.name, Via: other.node.IPv4.Addr(), Tunnel: true}
-		check(t, m.Routes(t.Context(), host.RoutePlan{Own: m.own, Routes: []host.Route{route}}))
+		route := netstack.MachineRoute{Prefix: other.own, Machine: other.name, Via: other.node.IPv4.Addr(), Tunnel: true}
+		check(t, m.Routes(t.Context(), netstack.RoutePlan{Own: m.own, Routes: []netstack.MachineRoute{route}}))
 	}
 	return a, b
 }
@@ -196,8 +195,8 @@ func TestAnUplinkNeedsIPv6OnlyWithoutATunnel(t *testing.T) {
 		t.Errorf("with a tunnel, the doctor found:\n%s", found)
 	}
 
-	direct := host.Route{Prefix: b.own, Machine: b.name, Via: b.node.IPv4.Addr()}
-	err := a.Routes(t.Context(), host.RoutePlan{Own: a.own, Routes: []host.Route{direct}})
+	direct := netstack.MachineRoute{Prefix: b.own, Machine: b.name, Via: b.node.IPv4.Addr()}
+	err := a.Routes(t.Context(), netstack.RoutePlan{Own: a.own, Routes: []netstack.MachineRoute{direct}})
 	if err == nil || !strings.Contains(err.Error(), "IPv6 is disabled on link eth0") {
 		t.Errorf("without a tunnel, Routes returned %v", err)
 	}
@@ -234,7 +233,7 @@ func TestIPv6IsTurnedOffUnderRunningPods(t *testing.T) {
 // The kernel refuses routes through the tunnel until its link has IPv6 again, and reports no change then.
 func TestOneRepairRestoresTheRoutesThroughATunnel(t *testing.T) {
 	a, b := tunnelled(t, "true")
-	plan := host.RoutePlan{Own: a.own, Routes: []host.Route{{Prefix: b.own, Machine: b.name, Via: b.node.IPv4.Addr(), Tunnel: true}}}
+	plan := netstack.RoutePlan{Own: a.own, Routes: []netstack.MachineRoute{{Prefix: b.own, Machine: b.name, Via: b.node.IPv4.Addr(), Tunnel: true}}}
 	a.cfg.Repair = func() error { a.sh(t, "sysctl -qw net.ipv6.conf.slwg.disable_ipv6=0"); return nil }
 	a.restart()
 	check(t, a.Routes(t.Context(), plan))

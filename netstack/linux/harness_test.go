@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/lan"
@@ -95,11 +94,11 @@ func (m *machine) restart() {
 }
 
 // plan returns the routes to the prefixes of all other machines.
-func (m *machine) plan(moved ...host.Route) host.RoutePlan {
-	plan := host.RoutePlan{Own: m.own, Routes: moved}
+func (m *machine) plan(moved ...netstack.MachineRoute) netstack.RoutePlan {
+	plan := netstack.RoutePlan{Own: m.own, Routes: moved}
 	for _, other := range m.c.machines {
 		if other != m {
-			plan.Routes = append(plan.Routes, host.Route{Prefix: other.own, Machine: other.name, Via: other.node.IPv6.Addr()})
+			plan.Routes = append(plan.Routes, netstack.MachineRoute{Prefix: other.own, Machine: other.name, Via: other.node.IPv6.Addr()})
 		}
 	}
 	return plan
@@ -114,19 +113,19 @@ func (c *cluster) routeAll() {
 // pod is an attached pod.
 type pod struct {
 	m *machine
-	host.PodNetwork
+	netstack.PodNetwork
 	path string
 }
 
 // attach attaches the k-th pod of the machine.
 func (m *machine) attach(k int) pod {
 	id := fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s-%d", m.name, k)))
-	net := host.PodNetwork{ID: id, Name: fmt.Sprintf("%s-%d", m.name, k), IPv4: "masquerade"}
+	net := netstack.PodNetwork{ID: id, Name: fmt.Sprintf("%s-%d", m.name, k), IPv4: "masquerade"}
 	net.Address = netstack.RandomAddress(m.own, func() uint64 { return uint64(k) })
 	return m.attachAs(net)
 }
 
-func (m *machine) attachAs(p host.PodNetwork) pod {
+func (m *machine) attachAs(p netstack.PodNetwork) pod {
 	path, err := m.Attach(m.c.t.Context(), p)
 	check(m.c.t, err)
 	return pod{m, p, path}

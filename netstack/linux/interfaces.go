@@ -11,7 +11,6 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -25,7 +24,7 @@ func (n *Network) findLinks(wanted []netstack.Interface) (found []netstack.Inter
 			return nil, err
 		}
 		if why := unfit(link, i); why != "" {
-			errs = append(errs, &host.LinkMissing{Interface: i.Name, Link: i.Attach, Why: why})
+			errs = append(errs, &netstack.LinkMissing{Interface: i.Name, Link: i.Attach, Why: why})
 			continue
 		}
 		i.Bridge, i.AttachMTU = link.Type() == "bridge", link.Attrs().MTU
@@ -37,12 +36,12 @@ func (n *Network) findLinks(wanted []netstack.Interface) (found []netstack.Inter
 // noteLinks runs an attempt to attach a pod, and records whether any of its interfaces lacks its
 // link. If a repair changes that record, it calls Config.Again. A missing link is not an error of a
 // repair.
-func (n *Network) noteLinks(ctx context.Context, pod host.PodNetwork, repair bool, attempt func() error) error {
+func (n *Network) noteLinks(ctx context.Context, pod netstack.PodNetwork, repair bool, attempt func() error) error {
 	err := attempt()
 	if len(pod.Interfaces) == 0 {
 		return err
 	}
-	var missing *host.LinkMissing
+	var missing *netstack.LinkMissing
 	lacks := errors.As(err, &missing)
 	n.mu.Lock()
 	news := n.lacking[pod.ID] != lacks
@@ -182,7 +181,7 @@ func (s *space) setMaster(have netlink.Link, want netstack.Link) error {
 // removePorts removes the machine's ends of a pod's additional links. They would otherwise remain
 // for as long as a process keeps the pod's namespace open. For a pod that this run did not attach,
 // it searches for them.
-func (n *Network) removePorts(podID string, pod host.PodNetwork, attached bool) error {
+func (n *Network) removePorts(podID string, pod netstack.PodNetwork, attached bool) error {
 	if attached && len(pod.Interfaces) == 0 {
 		return nil
 	}

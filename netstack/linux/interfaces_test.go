@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -163,7 +162,7 @@ func TestMissingLinkIsNamedAndAwaited(t *testing.T) {
 	lacks := func(why string) {
 		t.Helper()
 		_, err := m.Attach(t.Context(), p.PodNetwork)
-		var missing *host.LinkMissing
+		var missing *netstack.LinkMissing
 		if !errors.As(err, &missing) || missing.Error() != "interface storage attaches to br9: "+why {
 			t.Fatalf("%v", err)
 		}

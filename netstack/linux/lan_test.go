@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -26,7 +25,7 @@ func newLanCluster(t testing.TB, n int) (machines []*machine, neighbour *machine
 		}
 		m.cfg.Mode, m.own = linux.Lan, prefix
 		m.restart()
-		check(t, m.Routes(t.Context(), host.RoutePlan{}))
+		check(t, m.Routes(t.Context(), netstack.RoutePlan{}))
 	}
 	return c.machines[:n], c.machines[n]
 }
@@ -89,13 +88,13 @@ func TestLanSecondApplyWritesNothingAndRepairs(t *testing.T) {
 	p := m.attach(1)
 	m.sh(t, "ip -6 neighbour add proxy fd99::1 dev eth0") // not ours
 	m.restart()
-	check(t, m.Routes(t.Context(), host.RoutePlan{}))
+	check(t, m.Routes(t.Context(), netstack.RoutePlan{}))
 	m.attachAs(p.PodNetwork)
 	if m.Writes() != 0 {
 		t.Fatalf("%d changes were made to what was in place", m.Writes())
 	}
 	m.sh(t, "ip -6 neighbour delete proxy "+p.Address.String()+" dev eth0; sysctl -qw net.ipv6.conf.all.proxy_ndp=0")
-	check(t, m.Routes(t.Context(), host.RoutePlan{}))
+	check(t, m.Routes(t.Context(), netstack.RoutePlan{}))
 	m.attachAs(p.PodNetwork)
 	reaches(t, neighbour.node.Namespace, serve(t, p.path, p.Address), neighbour.node.IPv6.Addr())
 	if state, err := m.State(t.Context()); err != nil || !strings.Contains(state, "  proxy "+p.Address.String()+" dev eth0\n") {

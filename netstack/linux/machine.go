@@ -10,7 +10,6 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -101,7 +100,7 @@ func (n *Network) applyMachineLocked(ctx context.Context) error {
 }
 
 // splitOptional separates the routes that are optional in a plan, which may be nil.
-func splitOptional(plan *host.RoutePlan, routes []netstack.Route) (required, optional []netstack.Route) {
+func splitOptional(plan *netstack.RoutePlan, routes []netstack.Route) (required, optional []netstack.Route) {
 	if plan == nil {
 		return routes, nil
 	}
@@ -196,7 +195,7 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 
 // findPeers looks up the link to the machine of each route in the plan. It skips the addresses of
 // pods that are attached to this machine.
-func findPeers(plan host.RoutePlan, state machineState, uplinks []string, lacksIPv6 func(link string) bool) ([]netstack.Peer, error) {
+func findPeers(plan netstack.RoutePlan, state machineState, uplinks []string, lacksIPv6 func(link string) bool) ([]netstack.Peer, error) {
 	homes := map[string]netip.Prefix{}
 	for _, r := range plan.Routes {
 		if r.Prefix.Bits() == netstack.MachineBits {

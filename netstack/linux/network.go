@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/fastpath"
 )
@@ -41,21 +40,19 @@ type Network struct {
 	mu sync.Mutex
 	// plan is the argument of the last call of Routes. While it is nil, the routes of an earlier
 	// run are kept.
-	plan *host.RoutePlan
+	plan *netstack.RoutePlan
 	mtu  int // the uplinks' smallest MTU; 0 until the machine's plan is applied
 	// links are the uplinks at that time.
 	links []string
 	// ipv4 holds the pods' IPv4 addresses. It is nil until they are read from the kernel.
 	ipv4 map[string]netip.Addr
 	// pods are the pods that this process attached. Repair needs them.
-	pods map[string]host.PodNetwork
+	pods map[string]netstack.PodNetwork
 	// due holds how often each new address must still be advertised, in mode lan.
 	due map[netip.Addr]int
 	// lacking holds the pods with an interface whose link on the machine is missing.
 	lacking map[string]bool
 }
-
-var _ host.Network = (*Network)(nil)
 
 // ErrNoIPv6 means that the kernel was booted with ipv6.disable=1.
 var ErrNoIPv6 = errors.New("this kernel has no IPv6, which pods and machines need to reach each other: boot it without ipv6.disable=1")
@@ -71,7 +68,7 @@ func New(cfg Config) (*Network, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}
-	n := &Network{cfg: cfg, log: cfg.Log, seed: maphash.MakeSeed(), pods: map[string]host.PodNetwork{}, due: map[netip.Addr]int{}, lacking: map[string]bool{}}
+	n := &Network{cfg: cfg, log: cfg.Log, seed: maphash.MakeSeed(), pods: map[string]netstack.PodNetwork{}, due: map[netip.Addr]int{}, lacking: map[string]bool{}}
 	if n.host, err = newSpace(fd, &n.writes); err != nil {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}
@@ -93,7 +90,7 @@ func (n *Network) NamespacePath(podID string) string {
 }
 
 // Attach implements host.Network.
-func (n *Network) Attach(ctx context.Context, pod host.PodNetwork) (string, error) {
+func (n *Network) Attach(ctx context.Context, pod netstack.PodNetwork) (string, error) {
 	if err := checkPod(pod); err != nil {
 		return "", fmt.Errorf("attach pod %s: %w", pod.Name, err)
 	}
@@ -107,7 +104,7 @@ func (n *Network) Attach(ctx context.Context, pod host.PodNetwork) (string, erro
 	return path, nil
 }
 
-func (n *Network) attach(ctx context.Context, pod host.PodNetwork) (path string, err error) {
+func (n *Network) attach(ctx context.Context, pod netstack.PodNetwork) (path string, err error) {
 	path = n.NamespacePath(pod.ID)
 	before := n.addressOf(pod.ID)
 	found, missing := n.findLinks(pod.Interfaces)
@@ -139,7 +136,7 @@ func (n *Network) lockPod(id string) (unlock func()) {
 	return mu.Unlock
 }
 
-func checkPod(pod host.PodNetwork) error {
+func checkPod(pod netstack.PodNetwork) error {
 	if err := netstack.CheckName("pod ID", pod.ID); err != nil {
 		return err
 	}
@@ -155,7 +152,7 @@ func checkPod(pod host.PodNetwork) error {
 
 // preparePod applies the machine's plan if necessary, chooses the pod's IPv4 address, and returns
 // the pod's plan.
-func (n *Network) preparePod(ctx context.Context, pod host.PodNetwork, further []netstack.Interface) (netstack.PodState, error) {
+func (n *Network) preparePod(ctx context.Context, pod netstack.PodNetwork, further []netstack.Interface) (netstack.PodState, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.mtu == 0 {
@@ -182,7 +179,7 @@ func (n *Network) preparePod(ctx context.Context, pod host.PodNetwork, further [
 
 // applyPod makes the kernel match the pod's plan. The pod's end is complete before the machine's
 // end comes up.
-func (n *Network) applyPod(ctx context.Context, path string, want host.PodNetwork, plan netstack.PodState) error {
+func (n *Network) applyPod(ctx context.Context, path string, want netstack.PodNetwork, plan netstack.PodState) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -266,13 +263,13 @@ func (n *Network) removePod(podID string) error {
 	return n.releaseIPv4Locked(podID)
 }
 
-func hasMovedPods(plan host.RoutePlan) bool {
-	return slices.ContainsFunc(plan.Routes, func(r host.Route) bool { return r.Prefix.IsSingleIP() })
+func hasMovedPods(plan netstack.RoutePlan) bool {
+	return slices.ContainsFunc(plan.Routes, func(r netstack.MachineRoute) bool { return r.Prefix.IsSingleIP() })
 }
 
 // Routes implements host.Network. Its error names the machines that no link leads to. The others
 // get their routes.
-func (n *Network) Routes(ctx context.Context, plan host.RoutePlan) error {
+func (n *Network) Routes(ctx context.Context, plan netstack.RoutePlan) error {
 	defer n.requests.begin()()
 	n.mu.Lock()
 	defer n.mu.Unlock()

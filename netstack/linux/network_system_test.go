@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -159,8 +158,8 @@ func TestMovedPodKeepsItsAddress(t *testing.T) {
 	from, to, client := c.machines[0], c.machines[1], c.machines[2]
 	p := from.attach(1)
 	asker := client.attach(1)
-	moved := func(m *machine) host.Route {
-		return host.Route{Prefix: netip.PrefixFrom(p.Address, 128), Machine: m.name, Via: m.node.IPv6.Addr()}
+	moved := func(m *machine) netstack.MachineRoute {
+		return netstack.MachineRoute{Prefix: netip.PrefixFrom(p.Address, 128), Machine: m.name, Via: m.node.IPv6.Addr()}
 	}
 	reaches(t, asker.path, serve(t, p.path, p.Address), asker.Address)
 
@@ -192,8 +191,8 @@ func TestPeerNeverForwardsFromClusterToCluster(t *testing.T) {
 	c.routeAll()
 	a, b := c.machines[0], c.machines[1]
 	lost := netstack.RandomAddress(a.own, func() uint64 { return 5 })
-	at := func(m *machine) host.Route {
-		return host.Route{Prefix: netip.PrefixFrom(lost, 128), Machine: m.name, Via: m.node.IPv6.Addr()}
+	at := func(m *machine) netstack.MachineRoute {
+		return netstack.MachineRoute{Prefix: netip.PrefixFrom(lost, 128), Machine: m.name, Via: m.node.IPv6.Addr()}
 	}
 	check(t, a.Routes(t.Context(), a.plan(at(b))))
 	check(t, b.Routes(t.Context(), b.plan(at(a))))
@@ -237,7 +236,7 @@ func TestUnreachableMachineIsNamedAndTheOthersRouted(t *testing.T) {
 	m := c.machines[0]
 	plan := m.plan()
 	elsewhere := netstack.MachinePrefix(c.prefix, []byte("elsewhere"))
-	plan.Routes = append([]host.Route{{Prefix: elsewhere, Machine: "m9", Via: netip.MustParseAddr("192.0.2.9")}}, plan.Routes...)
+	plan.Routes = append([]netstack.MachineRoute{{Prefix: elsewhere, Machine: "m9", Via: netip.MustParseAddr("192.0.2.9")}}, plan.Routes...)
 	err := m.Routes(t.Context(), plan)
 	if err == nil || !strings.Contains(err.Error(), "machine m9 at 192.0.2.9") {
 		t.Fatalf("error: %v", err)
@@ -266,7 +265,7 @@ func TestDetachLeavesNothing(t *testing.T) {
 func TestAttachRefusesWhatItCannotDo(t *testing.T) {
 	c := newCluster(t, 1)
 	address := netstack.RandomAddress(c.machines[0].own, func() uint64 { return 1 })
-	for want, p := range map[string]host.PodNetwork{
+	for want, p := range map[string]netstack.PodNetwork{
 		"pod ID":       {ID: "../x", Address: address},
 		"IPv6 address": {ID: "x", Address: netip.MustParseAddr("10.0.0.1")},
 		"ipv4":         {ID: "x", Address: address, IPv4: "bridge"},

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"testing"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -17,7 +16,7 @@ func TestAnOptionalRouteThatCannotBeSetIsNoError(t *testing.T) {
 	server := serve(t, other.node.Namespace, netstack.MachineAddress(other.own))
 
 	for _, via := range []netip.Addr{netip.MustParseAddr("2001:db8::1"), m.node.IPv6.Addr()} { // on no link; refused by the kernel
-		route := host.Route{Prefix: netstack.MachinePrefix(m.cfg.Cluster, []byte("another machine's ID")), Machine: "liar", Via: via}
+		route := netstack.MachineRoute{Prefix: netstack.MachinePrefix(m.cfg.Cluster, []byte("another machine's ID")), Machine: "liar", Via: via}
 		if err := m.Routes(t.Context(), m.plan(route)); err == nil {
 			t.Errorf("a required route through %s is no error", via)
 		}
@@ -34,6 +33,6 @@ func TestAnOptionalRouteUsesNoLinkWithoutIPv6(t *testing.T) {
 		"ip addr add 198.51.100.1/24 dev other; ip link set other up; ip link set end up")
 
 	prefix := netstack.MachinePrefix(m.cfg.Cluster, []byte("another machine's ID"))
-	route := host.Route{Prefix: prefix, Machine: "liar", Via: netip.MustParseAddr("198.51.100.2"), Optional: true}
+	route := netstack.MachineRoute{Prefix: prefix, Machine: "liar", Via: netip.MustParseAddr("198.51.100.2"), Optional: true}
 	check(t, m.Routes(t.Context(), m.plan(route)))
 }

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sync/errgroup"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -58,7 +57,7 @@ func (n *Network) CheckPaths(machines []string) ([]Finding, error) {
 	if plan == nil || mtu < minimumMTU { // mtu is 0 until the machine has its addresses
 		return nil, nil
 	}
-	routes := slices.DeleteFunc(slices.Clone(plan.Routes), func(r host.Route) bool {
+	routes := slices.DeleteFunc(slices.Clone(plan.Routes), func(r netstack.MachineRoute) bool {
 		return r.Prefix.Bits() != netstack.MachineBits || r.Prefix == plan.Own || !slices.Contains(machines, r.Machine)
 	})
 	routes = routes[:min(len(routes), maxPaths)]
@@ -84,7 +83,7 @@ func (n *Network) CheckPaths(machines []string) ([]Finding, error) {
 	return found, nil
 }
 
-func narrowPath(r host.Route, largest, mtu int) Finding {
+func narrowPath(r netstack.MachineRoute, largest, mtu int) Finding {
 	f := Finding{
 		Check: "mtu", Other: r.Machine,
 		Problem: fmt.Sprintf("the path to %s drops pods' packets of %d bytes without notice, so connections hang", r.Machine, mtu),
@@ -104,7 +103,7 @@ func narrowPath(r host.Route, largest, mtu int) Finding {
 }
 
 // overheadOf returns the number of bytes that a route adds to a packet on the wire.
-func overheadOf(r host.Route) int {
+func overheadOf(r netstack.MachineRoute) int {
 	const ipv4Saves = 20
 	switch {
 	case !r.Tunnel:

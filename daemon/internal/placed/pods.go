@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/pastforks"
 )
 
 // Pods asks the core about the pods on this machine.
@@ -74,7 +75,7 @@ func (p *Pods) Describe(ctx context.Context, ids []string) (map[string]logs.Pod,
 	}
 
 	err := p.Core.Query(ctx, func(c *peer.Core) {
-		inFork := fork.Membership(c.Incarnations)
+		inFork := pastforks.Membership(c.Incarnations)
 		for _, id := range ids {
 			if o, ok := c.ByID(id); ok {
 				described := logs.PodOf(o.Key, o.Fields)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/peer"
 )
@@ -21,7 +20,7 @@ type claims struct {
 }
 
 // check returns the plan without the prefixes that can't belong to their machines.
-func (c claims) check(ctx context.Context, plan host.RoutePlan) (host.RoutePlan, error) {
+func (c claims) check(ctx context.Context, plan netstack.RoutePlan) (netstack.RoutePlan, error) {
 	members, untrusted := map[string]crdt.MachineID{}, map[string]bool{}
 	err := c.query(ctx, func(core *peer.Core) {
 		for _, r := range plan.Routes {
@@ -37,10 +36,10 @@ func (c claims) check(ctx context.Context, plan host.RoutePlan) (host.RoutePlan,
 }
 
 // distrust keeps the addresses of some machines from failing the whole plan. It changes the plan's lists.
-func distrust(plan host.RoutePlan, untrusted map[string]bool) host.RoutePlan {
+func distrust(plan netstack.RoutePlan, untrusted map[string]bool) netstack.RoutePlan {
 	// A zone names a link of this machine. No machine reports one truthfully.
-	plan.Routes = slices.DeleteFunc(plan.Routes, func(r host.Route) bool { return untrusted[r.Machine] && r.Via.Zone() != "" })
-	plan.Tunnels = slices.DeleteFunc(plan.Tunnels, func(t host.TunnelPeer) bool { return untrusted[t.Machine] && t.Address.Zone() != "" })
+	plan.Routes = slices.DeleteFunc(plan.Routes, func(r netstack.MachineRoute) bool { return untrusted[r.Machine] && r.Via.Zone() != "" })
+	plan.Tunnels = slices.DeleteFunc(plan.Tunnels, func(t netstack.TunnelPeer) bool { return untrusted[t.Machine] && t.Address.Zone() != "" })
 
 	for i, r := range plan.Routes {
 		plan.Routes[i].Optional = untrusted[r.Machine]
@@ -48,8 +47,8 @@ func distrust(plan host.RoutePlan, untrusted map[string]bool) host.RoutePlan {
 	return plan
 }
 
-func (c claims) filter(plan host.RoutePlan, members map[string]crdt.MachineID) host.RoutePlan {
-	plan.Routes = slices.DeleteFunc(slices.Clone(plan.Routes), func(r host.Route) bool { return !c.fits(members, r.Machine, r.Prefix) })
+func (c claims) filter(plan netstack.RoutePlan, members map[string]crdt.MachineID) netstack.RoutePlan {
+	plan.Routes = slices.DeleteFunc(slices.Clone(plan.Routes), func(r netstack.MachineRoute) bool { return !c.fits(members, r.Machine, r.Prefix) })
 	plan.Tunnels = slices.Clone(plan.Tunnels)
 	for i, t := range plan.Tunnels {
 		plan.Tunnels[i].Prefixes = slices.DeleteFunc(slices.Clone(t.Prefixes), func(p netip.Prefix) bool { return !c.fits(members, t.Machine, p) })

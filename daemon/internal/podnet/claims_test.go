@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 )
 
 // A machine gets packets for itself and its pods only, whatever it says about its addresses.
@@ -31,9 +31,9 @@ func TestMachineCannotClaimOtherAddresses(t *testing.T) {
 	} {
 		c.cloud = tt.cloud
 		p := netip.MustParsePrefix(tt.prefix)
-		plan := c.filter(host.RoutePlan{
-			Routes:  []host.Route{{Prefix: p, Machine: "m2"}},
-			Tunnels: []host.TunnelPeer{{Machine: "m2", Prefixes: []netip.Prefix{p}}},
+		plan := c.filter(netstack.RoutePlan{
+			Routes:  []netstack.MachineRoute{{Prefix: p, Machine: "m2"}},
+			Tunnels: []netstack.TunnelPeer{{Machine: "m2", Prefixes: []netip.Prefix{p}}},
 		}, members)
 		if len(plan.Routes) == 1 != tt.fits || len(plan.Tunnels[0].Prefixes) == 1 != tt.fits {
 			t.Errorf("%s by m2: got %+v, want it taken: %t", tt.prefix, plan, tt.fits)
@@ -43,9 +43,9 @@ func TestMachineCannotClaimOtherAddresses(t *testing.T) {
 
 func TestAMembersAddressCannotFailThePlan(t *testing.T) {
 	plain, zoned := netip.MustParseAddr("fe80::1"), netip.MustParseAddr("fe80::1%lo")
-	plan := distrust(host.RoutePlan{
-		Routes:  []host.Route{{Machine: "manager", Via: plain}, {Machine: "member", Via: plain}, {Machine: "liar", Via: zoned}},
-		Tunnels: []host.TunnelPeer{{Machine: "member", Address: plain}, {Machine: "liar", Address: zoned}},
+	plan := distrust(netstack.RoutePlan{
+		Routes:  []netstack.MachineRoute{{Machine: "manager", Via: plain}, {Machine: "member", Via: plain}, {Machine: "liar", Via: zoned}},
+		Tunnels: []netstack.TunnelPeer{{Machine: "member", Address: plain}, {Machine: "liar", Address: zoned}},
 	}, map[string]bool{"member": true, "liar": true})
 
 	if len(plan.Routes) != 2 || plan.Routes[0].Optional || !plan.Routes[1].Optional || len(plan.Tunnels) != 1 {

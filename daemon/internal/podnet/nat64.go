@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/linux"
 )
@@ -64,9 +64,9 @@ func (n *NAT64) State() (string, error) {
 // of its own, so that the NAT64 has to provide an address.
 func (n *NAT64) PodIPv4(podID, mode string) (a netip.Addr, own bool) {
 	switch mode {
-	case host.IPv4None:
+	case netstack.IPv4None:
 		return a, false
-	case host.IPv4CLAT:
+	case netstack.IPv4CLAT:
 		if list := n.Translator.Addresses(podID); len(list) > 0 {
 			a = list[0]
 		}

@@ -20,8 +20,8 @@ import (
 // Follower is the part of package follower that a new pod waits for.
 type Follower interface {
 	Guard(context.Context) error
-	AdmitPorts(host.PodNetwork) error
-	SeparatesVisitors(host.PodNetwork) bool
+	AdmitPorts(netstack.PodNetwork) error
+	SeparatesVisitors(netstack.PodNetwork) bool
 	Relead()
 }
 
@@ -60,7 +60,7 @@ func New(cfg Config) Network {
 }
 
 // Attach connects the pod, and adds or removes its translator.
-func (n Network) Attach(ctx context.Context, pod host.PodNetwork) (string, error) {
+func (n Network) Attach(ctx context.Context, pod netstack.PodNetwork) (string, error) {
 	// The policies for the pod must be in force before its first packet.
 	if err := n.follower.Guard(ctx); err != nil {
 		return "", fmt.Errorf("guard pod %s: %w", pod.Name, err)
@@ -68,7 +68,7 @@ func (n Network) Attach(ctx context.Context, pod host.PodNetwork) (string, error
 	if err := n.follower.AdmitPorts(pod); err != nil {
 		return "", err
 	}
-	if pod.IPv4 != host.IPv4CLAT {
+	if pod.IPv4 != netstack.IPv4CLAT {
 		err := errors.Join(n.translator.Remove(pod.ID), n.translator.Unlink(n.NamespacePath(pod.ID)))
 		if err != nil {
 			return "", err
@@ -96,7 +96,7 @@ func (n Network) Attach(ctx context.Context, pod host.PodNetwork) (string, error
 }
 
 // connect creates the pod's network, and prepares it for the relay.
-func (n Network) connect(ctx context.Context, pod host.PodNetwork) (string, error) {
+func (n Network) connect(ctx context.Context, pod netstack.PodNetwork) (string, error) {
 	path, err := n.Network.Attach(ctx, pod)
 	if err != nil {
 		return path, err
@@ -114,7 +114,7 @@ func (n Network) Detach(ctx context.Context, podID string) error {
 
 // Routes makes the machines that are reached by tunnels peers of the device, and adds routes to all machines.
 // It ignores what a machine can't truthfully say, so that no machine breaks the routes to others.
-func (n Network) Routes(ctx context.Context, plan host.RoutePlan) error {
+func (n Network) Routes(ctx context.Context, plan netstack.RoutePlan) error {
 	plan, err := n.claims.check(ctx, plan)
 	if err != nil {
 		return err

@@ -7,18 +7,14 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/kinds/pod"
 )
 
-// Check returns the check that tells which pods sleep, and which can't sleep or wake.
-func (s *Sleeper) Check() observe.Check {
-	check := observe.NewCheck("the sleep of pods", 0, s.findings)
-	check.Changed = s.changed
-	return check
-}
+// Changed signals that the findings have changed.
+func (s *Sleeper) Changed() <-chan struct{} { return s.changed }
 
-func (s *Sleeper) findings(context.Context) ([]finding.Finding, error) {
+// Findings tells which pods sleep, and which can't sleep or wake.
+func (s *Sleeper) Findings(context.Context) ([]finding.Finding, error) {
 	var list []finding.Finding
 	s.mu.Lock()
 	for _, t := range s.pods {

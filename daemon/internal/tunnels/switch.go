@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/wireguard"
 )
 
@@ -21,7 +21,7 @@ type Switch struct {
 }
 
 // Ensure implements host.Tunnels.
-func (t Switch) Ensure(_ context.Context, on *bool, exempt bool) (end host.TunnelEnd, err error) {
+func (t Switch) Ensure(_ context.Context, on *bool, exempt bool) (end netstack.TunnelEnd, err error) {
 	mode := t.mode(cmp.Or(on, t.Told), exempt)
 	if mode == wireguard.On && t.LAN {
 		return end, errors.New("the cluster's pods have LAN addresses, which WireGuard tunnels don't carry; disable it with `peer machine wireguard NAME off`")
@@ -36,7 +36,7 @@ func (t Switch) Ensure(_ context.Context, on *bool, exempt bool) (end host.Tunne
 	if err := t.KeepPort(facts.Port); err != nil {
 		return end, fmt.Errorf("store the port of WireGuard: %w", err)
 	}
-	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU, Proof: t.Proof}, nil
+	return netstack.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU, Proof: t.Proof}, nil
 }
 
 // mode returns the device's mode. choice is that of a person, or nil.

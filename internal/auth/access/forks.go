@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/pastforks"
 )
 
 // mayUseForks returns an error if edits concern a fork, or the remains of one, and the caller may not reveal the secrets of its source.
@@ -21,7 +22,7 @@ func (c Caller) mayUseForks(core *peer.Core, edits []peer.Edit) *api.Error {
 
 		f, isFork := fork.Of(core.Cluster(nil), name)
 		if !isFork {
-			f, isFork = fork.Gone(core.Incarnations, e.Key)
+			f, isFork = pastforks.Gone(core.Incarnations, e.Key)
 		}
 		if !isFork {
 			continue

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/pastforks"
 )
 
 // Fate is the outcome for one object.
@@ -104,7 +104,7 @@ func Predict(c *peer.Core, lost []string, facts Facts) Forecast {
 	p.shares()
 	p.addresses()
 	p.links()
-	f.Statements = foldForks(p.withoutMoot(), fork.Membership(c.Incarnations))
+	f.Statements = foldForks(p.withoutMoot(), pastforks.Membership(c.Incarnations))
 	slices.SortStableFunc(f.Statements, func(a, b Statement) int { return a.Object.Compare(b.Object) })
 	return f
 }

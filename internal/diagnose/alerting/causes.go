@@ -6,10 +6,11 @@ import (
 
 	"starling.dev/starling/internal/diagnose/alerting/decide"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // causesFirst moves each cause that the alert may announce before its effects. It gets their severity, and names their objects.
-func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool) (list []explain.Problem) {
+func (r *round) causesFirst(problems []finding.Problem, silenced map[string]bool) (list []finding.Problem) {
 	hasEffects := map[string]bool{}
 	for _, p := range problems {
 		if p.CauseID() != p.ID() {
@@ -22,7 +23,7 @@ func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool
 		isOld[e.ID] = e.Ended == 0 && e.IsOld(r.spec.For, r.cfg.Now())
 	}
 
-	var silencedCauses, loud, late, quiet []explain.Problem
+	var silencedCauses, loud, late, quiet []finding.Problem
 	for _, p := range problems {
 		switch {
 		case silenced[p.ID()] && hasEffects[p.ID()]:
@@ -51,7 +52,7 @@ func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool
 
 // keepLead lets an effect that was announced go on standing for a group whose cause is no problem itself.
 func (r *round) keepLead(g *explain.Group) {
-	isOpen := func(p explain.Problem) bool {
+	isOpen := func(p finding.Problem) bool {
 		id := storedID(p.ID())
 		return slices.ContainsFunc(r.entries, func(e decide.Entry) bool { return e.ID == id && e.Ended == 0 })
 	}

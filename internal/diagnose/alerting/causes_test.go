@@ -5,12 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // crashBehind returns a crash whose cause is that of another deployment.
-func crashBehind(name, server string) explain.Problem {
+func crashBehind(name, server string) finding.Problem {
 	p := crash(name)
 	p.Root = finding.Root{ID: crash(server).ID(), Text: server + " is down"}
 	return p
@@ -25,7 +24,7 @@ func (r *rig) wantOnly(name, state string) {
 	}
 }
 
-func (r *rig) show(d time.Duration, problems ...explain.Problem) {
+func (r *rig) show(d time.Duration, problems ...finding.Problem) {
 	r.problems = problems
 	r.run(d)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/emersion/go-smtp"
 
-	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // relay is the backend of an SMTP server that defers one recipient until it is repaired.
@@ -49,7 +49,7 @@ func TestAMailWithARefusedRecipientIsSentOnceAndTheRefusalStays(t *testing.T) {
 	t.Cleanup(func() { _ = errors.Join(server.Close(), l.Close()) })
 
 	r := newRig(t, `mail: {to: [ops@typo.example, ops@example.com], from: peer@example.com, tls: none, server: "`+l.Addr().String()+`"}`)
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	r.run(10 * time.Minute)
 	if s := r.status(); box.letters.Load() != 1 || s.Waiting != 0 || !strings.Contains(s.Recipient.Reason, "ops@typo.example") {
 		t.Fatalf("%d letters, with the status %+v", box.letters.Load(), s)

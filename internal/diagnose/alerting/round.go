@@ -10,7 +10,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/alerting/decide"
 	"starling.dev/starling/internal/diagnose/alerting/notify"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/alert"
 )
@@ -75,7 +74,7 @@ func (r *round) observe(rules decide.Rules, found survey) {
 		return found.Hides(object, witness)
 	}}
 
-	words, now := map[string]explain.Problem{}, r.cfg.Now()
+	words, now := map[string]finding.Problem{}, r.cfg.Now()
 	problems := slices.Concat(found.Problems, r.overflow())
 	silenced := silencedBy(r.catalog, r.spec, problems, now)
 	for _, p := range r.causesFirst(problems, silenced) {
@@ -97,7 +96,7 @@ func (r *round) observe(rules decide.Rules, found survey) {
 	r.entries, r.memory.overflow = r.memory.tracker.Observe(rules, r.entries, look)
 	r.waits = r.memory.tracker.Waits(rules, r.entries)
 
-	kept := map[string]explain.Problem{}
+	kept := map[string]finding.Problem{}
 	for _, e := range r.entries {
 		p, shown := words[e.ID]
 		earlier := r.memory.words[e.ID]
@@ -109,17 +108,17 @@ func (r *round) observe(rules decide.Rules, found survey) {
 	r.memory.words = kept
 }
 
-func (r *round) isOverflow(p explain.Problem) bool {
+func (r *round) isOverflow(p finding.Problem) bool {
 	return p.Object == r.spec.Key && p.Code == alert.TooManyProblems
 }
 
-func (r *round) selects(p explain.Problem) bool {
+func (r *round) selects(p finding.Problem) bool {
 	return r.isOverflow(p) || r.spec.SelectsThrough(p.Object, p.Code, p.Affected)
 }
 
 // judgeEntries returns the IDs of the entries that the alert no longer covers, and of those that a silence covers. shown holds the
 // present problems. An entry that only an earlier sender has seen is judged by its ID.
-func (r *round) judgeEntries(shown map[string]explain.Problem, now time.Time) (excluded, silenced map[string]bool) {
+func (r *round) judgeEntries(shown map[string]finding.Problem, now time.Time) (excluded, silenced map[string]bool) {
 	excluded, silenced = map[string]bool{}, map[string]bool{}
 	for _, e := range r.entries {
 		p, found := shown[e.ID]
@@ -142,11 +141,11 @@ func (r *round) judgeEntries(shown map[string]explain.Problem, now time.Time) (e
 }
 
 // overflow returns the problem that stands for those without room, if there are any.
-func (r *round) overflow() []explain.Problem {
+func (r *round) overflow() []finding.Problem {
 	if r.memory.overflow == 0 {
 		return nil
 	}
-	return []explain.Problem{{Finding: finding.Finding{
+	return []finding.Problem{{Finding: finding.Finding{
 		Object: r.spec.Key, Code: alert.TooManyProblems, Severity: finding.Critical,
 		Sentence: fmt.Sprintf("there are %d more problems than %s tracks; they are announced as others end", r.memory.overflow, r.spec.Key),
 		Remedy:   finding.Run("%s lists all of them.", "peer status"),

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/alert"
 )
@@ -26,7 +25,7 @@ func (r *rig) wantNone() {
 func TestAProblemThatIsSeenOnceWritesNothing(t *testing.T) {
 	r := newRig(t, webhook+", for: 1m15s") // each round has a new survey
 	r.run(time.Minute)
-	r.writes, r.problems = 0, []explain.Problem{crash("web")}
+	r.writes, r.problems = 0, []finding.Problem{crash("web")}
 	r.run(time.Second)
 	r.problems = nil
 	if r.run(time.Hour); r.writes > 0 {
@@ -38,14 +37,14 @@ func TestASilenceHoldsBackWhatWaitsForTheReceiver(t *testing.T) {
 	r := newRig(t, webhook)
 	worse := crash("worse")
 	worse.Severity = finding.Warning
-	r.problems = []explain.Problem{worse}
+	r.problems = []finding.Problem{worse}
 	r.run(10 * time.Minute)
 	r.wantOne("[warning]")
 
 	r.setDown(true)
-	r.problems = []explain.Problem{crash("worse"), crash("lasting"), crash("missed"), crash("ending")}
+	r.problems = []finding.Problem{crash("worse"), crash("lasting"), crash("missed"), crash("ending")}
 	r.run(10 * time.Minute)
-	r.problems = []explain.Problem{crash("worse"), crash("lasting"), crash("ending")}
+	r.problems = []finding.Problem{crash("worse"), crash("lasting"), crash("ending")}
 	r.run(10 * time.Minute)
 
 	r.problems = r.problems[:2]
@@ -67,14 +66,14 @@ func TestASilenceHoldsBackWhatWaitsForTheReceiver(t *testing.T) {
 
 func TestASilenceHoldsBackARepetition(t *testing.T) {
 	r := newRig(t, webhook)
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	r.run(10 * time.Minute)
 	r.wantOne("firing")
 
 	r.setDown(true)
 	r.problems = nil
 	r.run(10 * time.Minute)
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	r.run(10 * time.Minute)
 
 	r.silence(time.Hour, "deployment/web")
@@ -91,7 +90,7 @@ func TestASilenceHoldsBackARepetition(t *testing.T) {
 func TestTheNextSenderDropsAMissedProblemThatIsNowExcepted(t *testing.T) {
 	r := newRig(t, webhook)
 	r.setDown(true)
-	r.problems = []explain.Problem{crash("web"), crash("test-1")}
+	r.problems = []finding.Problem{crash("web"), crash("test-1")}
 	r.run(10 * time.Minute)
 	r.problems = nil
 	r.run(10 * time.Minute)
@@ -107,7 +106,7 @@ func TestTheNextSenderDropsAMissedProblemThatIsNowExcepted(t *testing.T) {
 
 func TestAnAlertForAJobTellsOfTheMachineThatItWaitsFor(t *testing.T) {
 	r := newRig(t, webhook+", only: [job/report]")
-	stuck := []explain.Problem{{
+	stuck := []finding.Problem{{
 		Finding:  finding.Finding{Object: api.Key{Kind: "Machine", Name: "m1"}, Code: api.NoMajority, Severity: finding.Critical},
 		Affected: []api.Key{{Kind: "Job", Namespace: "default", Name: "report"}},
 	}}
@@ -142,9 +141,9 @@ func TestTheCauseFitsTheSeverityOfAProblemThatHasBecomeMilder(t *testing.T) {
 	} {
 		r := newRig(t, webhook)
 		r.setDown(true)
-		r.problems = []explain.Problem{crash("web")}
+		r.problems = []finding.Problem{crash("web")}
 		r.run(5 * time.Minute)
-		r.problems = []explain.Problem{milder}
+		r.problems = []finding.Problem{milder}
 		r.run(time.Minute)
 
 		if sender == "next" {

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/internal/diagnose/alerting/decide"
 	"starling.dev/starling/internal/diagnose/alerting/notify"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/lifecycle"
 )
@@ -49,7 +50,7 @@ type memory struct {
 	// unsaved is the latest ledger if the log may lack it because of [Sender.SendUnsaved], or zero.
 	unsaved decide.Ledger
 	// words holds the latest description of each problem with an entry, by ID.
-	words map[string]explain.Problem
+	words map[string]finding.Problem
 	// overflow is the number of problems that had no room in the last round.
 	overflow int
 	settings string    // see [Stored.Settings]

@@ -28,7 +28,7 @@ type rig struct {
 	machine  string
 	url      string
 	now      time.Time
-	problems []explain.Problem
+	problems []finding.Problem
 	writes   int // to the log
 	surveys  int
 
@@ -125,8 +125,8 @@ func (r *rig) wantOne(parts ...string) {
 	}
 }
 
-func crash(name string) explain.Problem {
-	return explain.Problem{Finding: finding.Finding{
+func crash(name string) finding.Problem {
+	return finding.Problem{Finding: finding.Finding{
 		Object: api.Key{Kind: "Deployment", Namespace: "default", Name: name}, Code: api.ContainerExited, Severity: finding.Critical,
 		Sentence: name + " quotes its output", Remedy: finding.Advise("Repair it."),
 	}}
@@ -137,7 +137,7 @@ const webhook = `webhook: "${secret/alerts:hook}"`
 func TestEachFormFiresOnceAndEndsAfterAChangeOfTheSender(t *testing.T) {
 	for _, form := range []string{alert.FormWebhook, alert.FormSlack, alert.FormNtfy} {
 		r := newRig(t, form+`: "${secret/alerts:hook}"`)
-		r.problems = []explain.Problem{crash("web")}
+		r.problems = []finding.Problem{crash("web")}
 		r.run(10 * time.Minute)
 		r.start("m2")
 		r.run(10 * time.Minute)
@@ -156,7 +156,7 @@ func TestEachFormFiresOnceAndEndsAfterAChangeOfTheSender(t *testing.T) {
 func TestAReceiverThatIsDownCostsNoEntriesAndLosesNothing(t *testing.T) {
 	r := newRig(t, webhook)
 	r.setDown(true)
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	r.run(10 * time.Minute)
 	r.problems = nil
 	r.run(10 * time.Minute)
@@ -207,7 +207,7 @@ func TestATestIsSentOnce(t *testing.T) {
 
 func TestATestDoesNotHideThatNewsAreRefused(t *testing.T) {
 	r := newRig(t, webhook)
-	r.onlyTests, r.problems = true, []explain.Problem{crash("web")}
+	r.onlyTests, r.problems = true, []finding.Problem{crash("web")}
 	r.run(20 * time.Minute)
 	before := r.status().Receiver
 
@@ -222,7 +222,7 @@ func TestATestDoesNotHideThatNewsAreRefused(t *testing.T) {
 func TestAProblemThatOutlastsItsSilenceIsAnnounced(t *testing.T) {
 	r := newRig(t, webhook+", except: [deployment/test-*]")
 	r.object.Fields[alert.FieldSilences+".a.until"] = api.Time(r.now.Add(time.Hour))
-	r.problems = []explain.Problem{crash("web"), crash("test-1")}
+	r.problems = []finding.Problem{crash("web"), crash("test-1")}
 	r.run(time.Hour)
 	if s, got := r.status(), r.take(); len(got) > 0 || len(s.Silenced) != 1 || len(s.Firing) > 0 {
 		t.Errorf("the receiver got %q, and the status is %+v", got, s)
@@ -249,7 +249,7 @@ func TestTheLedgerOfAMemberCountsForNothing(t *testing.T) {
 		"status.ledgers.thief.versions": `[{"machine":"m1","number":1000000}]`,
 		"status.ledgers.thief.entries":  `[{"id":"deployment/web:ContainerExited","severity":3,"told":3},{"id":"machine/m2:X","severity":3}]`,
 	}}
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	r.run(time.Hour)
 	r.wantOne(`"title":"[critical] deployment/web:ContainerExited"`)
 }
@@ -262,7 +262,7 @@ func TestASenderThatKeepsRestartingStillAnnounces(t *testing.T) {
 			r.run(90 * time.Second)
 		}
 	}
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	restarts()
 	r.wantOne(`"state":"firing"`, `"since":"2030-01-01T00:00:00Z"`)
 
@@ -273,7 +273,7 @@ func TestASenderThatKeepsRestartingStillAnnounces(t *testing.T) {
 
 func TestAWaitFromBeforeALongPauseCountsForNothing(t *testing.T) {
 	r := newRig(t, webhook)
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	r.run(time.Minute)
 	r.now = r.now.Add(time.Hour)
 	r.start("m1")
@@ -299,7 +299,7 @@ func TestASenderThatMeasuresNothingSendsNoHeartbeat(t *testing.T) {
 func TestAMissedProblemThatIsNowExceptedIsNotSent(t *testing.T) {
 	r := newRig(t, webhook)
 	r.setDown(true)
-	r.problems = []explain.Problem{crash("web"), crash("test-1")}
+	r.problems = []finding.Problem{crash("web"), crash("test-1")}
 	r.run(10 * time.Minute)
 	r.problems = nil
 	r.run(10 * time.Minute)
@@ -314,7 +314,7 @@ func TestAMissedProblemThatIsNowExceptedIsNotSent(t *testing.T) {
 
 func TestASenderThatCannotWriteSendsOnceAndStoresThatLater(t *testing.T) {
 	r := newRig(t, webhook+`, heartbeat: "${secret/alerts:beat}"`)
-	r.problems = []explain.Problem{crash("web")}
+	r.problems = []finding.Problem{crash("web")}
 	for range 40 {
 		r.now = r.now.Add(15 * time.Second)
 		if err := r.sender.SendUnsaved(t.Context(), lifecycle.Inputs{Key: r.object.Key, Fields: r.object.Fields, Machine: "m1"}); err != nil {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/lifecycle"
@@ -13,7 +12,7 @@ import (
 
 // silencedBy returns the IDs of the problems that an alert's silences hold back. The silence of a cause covers its certain effects,
 // unless those are worse. A cause that is an object, such as a deleted one, is silenced by its name.
-func silencedBy(catalog *api.Catalog, spec alert.Spec, problems []explain.Problem, now time.Time) map[string]bool {
+func silencedBy(catalog *api.Catalog, spec alert.Spec, problems []finding.Problem, now time.Time) map[string]bool {
 	direct := map[string]finding.Severity{}
 	for _, p := range problems {
 		if spec.SilencedThrough(p.Object, p.Code, now, p.Affected) {
@@ -33,7 +32,7 @@ func silencedBy(catalog *api.Catalog, spec alert.Spec, problems []explain.Proble
 }
 
 // Silenced returns the IDs of the problems that a person has silenced, and that no other alert announces.
-func Silenced(catalog *api.Catalog, cluster lifecycle.Cluster, problems []explain.Problem, now time.Time) map[string]bool {
+func Silenced(catalog *api.Catalog, cluster lifecycle.Cluster, problems []finding.Problem, now time.Time) map[string]bool {
 	silenced, announced := map[string]bool{}, map[string]bool{}
 	severities := map[string]finding.Severity{}
 	for _, p := range problems {

@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/internal/diagnose/alerting/decide"
 	"starling.dev/starling/internal/diagnose/alerting/notify"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
@@ -38,7 +37,7 @@ func partsOf(id string) (object, code string) {
 }
 
 // masked returns a problem without credentials. Any of its texts may quote a program or a spec, and come from an older peer.
-func masked(p explain.Problem) explain.Problem {
+func masked(p finding.Problem) finding.Problem {
 	for _, text := range []*string{&p.Sentence, &p.Root.Text, &p.Root.Effect, &p.Remedy.Text, &p.Remedy.Command} {
 		*text = finding.MaskCredentials(*text)
 	}
@@ -46,7 +45,7 @@ func masked(p explain.Problem) explain.Problem {
 }
 
 // problemsOf describes entries for a message. words may lack those that only an earlier sender has seen.
-func problemsOf(entries []decide.Entry, words map[string]explain.Problem) []notify.Problem {
+func problemsOf(entries []decide.Entry, words map[string]finding.Problem) []notify.Problem {
 	var firing, resolved []notify.Problem
 	for _, e := range entries {
 		seen := masked(words[e.ID])

@@ -44,14 +44,14 @@ func (e *Explainer) cause(last Link) finding.Finding {
 		f.Effect = at.String() + " fails"
 	}
 
-	id := cmp.Or(f.Root.ID, idOf(at, code, "")) // a kind may name a cause that its findings share
+	id := cmp.Or(f.Root.ID, finding.ProblemID(at, code, "")) // a kind may name a cause that its findings share
 	hasCode := func(other finding.Finding) bool { return other.Code == code }
 	if machine := awaitedMachine([]Link{last}); machine != "" {
-		id = idOf(machineKey(machine), code, "")
+		id = finding.ProblemID(machineKey(machine), code, "")
 	} else if code == api.NoMajority && !words.hasQuorum() {
-		id = idOf(machineKey(e.scene.Self), code, "")
+		id = finding.ProblemID(machineKey(e.scene.Self), code, "")
 	} else if slices.ContainsFunc(e.observed[machineKey(st.Machine)], hasCode) { // as with a full disk
-		id = idOf(machineKey(st.Machine), code, "")
+		id = finding.ProblemID(machineKey(st.Machine), code, "")
 	}
 	f.Root = finding.Root{ID: id, Text: short.Sentence}
 	return f

@@ -132,7 +132,7 @@ func (e *Explainer) continued(f finding.Finding) (finding.Finding, bool) {
 	next, ok := e.fault(f.Because)
 	if !ok {
 		if _, exists := e.See(f.Because); !exists {
-			f.Root.ID = idOf(f.Because, "", "")
+			f.Root.ID = finding.ProblemID(f.Because, "", "")
 		}
 		if hint := e.namesake(f.Because); hint != "" {
 			f.Sentence, f.Root.Text = f.Sentence+"; "+hint, f.Root.Text+"; "+hint

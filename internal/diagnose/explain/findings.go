@@ -61,7 +61,7 @@ func (e *Explainer) own(s engine.Seen) []finding.Finding {
 	}
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {
 		if f.Object.Name == "" { // it concerns all objects of the kind, so they share the cause
-			f.Root.ID = idOf(machineKey(f.Machine), f.Code, f.Check)
+			f.Root.ID = finding.ProblemID(machineKey(f.Machine), f.Code, f.Check)
 		}
 		if applies(f, s) {
 			f.Object = key
@@ -104,10 +104,10 @@ func (e *Explainer) rooted(f finding.Finding) finding.Finding {
 	if f.From != "" && f.To != "" { // both ends of a connection have the finding
 		from, _ := e.scene.Parse(f.From)
 		to, _ := e.scene.Parse(f.To)
-		f.Root.ID = idOf(cmp.Or(e.ownerOf(from), f.Object), f.Code, "to "+e.ownerOf(to).String())
+		f.Root.ID = finding.ProblemID(cmp.Or(e.ownerOf(from), f.Object), f.Code, "to "+e.ownerOf(to).String())
 	}
 	if reason, known := e.scene.Silence(f.Object.Name); known && reason.Object == f.Object && reason.Code == f.Code {
-		f.Root.ID = idOf(f.Object, api.MachineSilent, "")
+		f.Root.ID = finding.ProblemID(f.Object, api.MachineSilent, "")
 	}
 	f.Symptom |= finding.SymptomOf(f.Continues)
 	f.Root.ID, f.Root.Text = cmp.Or(f.Root.ID, e.problemID(f)), f.Sentence

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"cmp"
 	"slices"
 
 	"starling.dev/starling/internal/diagnose/finding"
@@ -10,20 +9,12 @@ import (
 // Group holds the problems that have one cause.
 type Group struct {
 	// Problem is the cause, or the worst of its effects if that is no problem itself. It has the severity of the worst.
-	Problem
-	Effects []Problem
-}
-
-// CauseID returns the ID of the problem's deepest cause. That may be its own, and always is for a notice or a member's claim.
-func (p Problem) CauseID() string {
-	if p.Severity < finding.Warning || p.IsReported() {
-		return p.ID()
-	}
-	return cmp.Or(p.Root.ID, p.ID())
+	finding.Problem
+	Effects []finding.Problem
 }
 
 // ByCause groups a list that has the worst problems first, and keeps that order.
-func ByCause(list []Problem) (groups []Group) {
+func ByCause(list []finding.Problem) (groups []Group) {
 	index := map[string]int{}
 	for _, p := range list {
 		i, known := index[p.CauseID()]

@@ -9,11 +9,11 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/pastforks"
 )
 
 // This file explains the actions of people: stops, deletions, removals and concurrent edits.
@@ -140,7 +140,7 @@ func (e *Explainer) Missing(key api.Key) (finding.Finding, bool) {
 	}
 
 	f, known := e.deleted(key)
-	if gone, was := fork.Gone(e.core.Incarnations, key); known && was {
+	if gone, was := pastforks.Gone(e.core.Incarnations, key); known && was {
 		f.Sentence += fmt.Sprintf("; %s was a fork of %s, and is gone", gone.Name, gone.Source)
 		f.Remedy = finding.Run("%s makes a new one.", "peer fork "+gone.Source+" "+gone.Name)
 		return f, true

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -13,34 +12,16 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// Problem is one thing that is wrong in the cluster, however many pods and machines show it. It is a finding, or the cause that
-// holds up an object. Its Object is never a pod of a deployment or job, but that workload.
-type Problem struct {
-	finding.Finding
-	// Affected lists the pods that show the problem or, for a machine that is silent or lacks a majority, the objects that wait for it.
-	// It is sorted.
-	Affected []api.Key
-	// Witnesses lists the machines that observe the problem, that of the finding first. It has "" if the replicated state shows it.
-	Witnesses []string
-}
-
-// ID identifies a problem on every machine, for as long as it lasts.
-func (p Problem) ID() string { return idOf(p.Object, p.Code, p.Check) }
-
-func idOf(object api.Key, code, check string) string {
-	return strings.TrimSuffix(object.String()+":"+code+":"+check, ":")
-}
-
 // problemID returns the ID that a finding has among the problems.
 func (e *Explainer) problemID(f finding.Finding) string {
-	return idOf(e.ownerOf(f.Object), cmp.Or(f.Continues, f.Code), f.Check)
+	return finding.ProblemID(e.ownerOf(f.Object), cmp.Or(f.Continues, f.Code), f.Check)
 }
 
 // unreadyFor is how long an object may wait for its readiness probe before that is a problem.
 const unreadyFor = 2 * time.Minute
 
 // Problems returns the problems of some objects, the worst first. The list should hold all objects.
-func Problems(e *Explainer, all []engine.Seen) []Problem {
+func Problems(e *Explainer, all []engine.Seen) []finding.Problem {
 	e.Know(all)
 
 	count := 0
@@ -49,7 +30,7 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 		count += len(e.prepared[s.Object.Key].list)
 	}
 
-	list := make([]Problem, 0, count)
+	list := make([]finding.Problem, 0, count)
 	waiting := map[string][]api.Key{} // by silent machine
 	for _, s := range all {
 		own := e.prepared[s.Object.Key]
@@ -78,7 +59,7 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 
 // objectProblems holds the problems of one object, before they are merged with those of others.
 type objectProblems struct {
-	list []Problem
+	list []finding.Problem
 	// awaited is the silent machine that the object waits for, or "".
 	awaited string
 }
@@ -96,7 +77,7 @@ func (e *Explainer) Prepare(s engine.Seen) {
 	if machine := awaitedMachine(chain); machine != "" && key != machineKey(machine) {
 		own = objectProblems{list: besideSilence(e, s), awaited: machine}
 	} else if p, ok := heldUp(e, s, chain); ok {
-		own.list = []Problem{p}
+		own.list = []finding.Problem{p}
 	}
 	if s.Eval.Silent == "" { // otherwise the cause includes the reason, and the rest is outdated
 		own.list = append(own.list, ownFindings(e, s)...)
@@ -106,11 +87,11 @@ func (e *Explainer) Prepare(s engine.Seen) {
 
 // blameMajority turns the problems of the objects that wait for a majority into that of this machine, if it reaches none.
 // They keep their severity, so the machine's problem is as bad as the worst of them.
-func blameMajority(e *Explainer, list []Problem) {
+func blameMajority(e *Explainer, list []finding.Problem) {
 	for _, cause := range e.NoQuorum() {
 		for i, p := range list {
 			if p.Code == api.NoMajority && p.Object != cause.Object {
-				list[i] = Problem{Finding: e.rooted(cause), Affected: []api.Key{p.Object}}
+				list[i] = finding.Problem{Finding: e.rooted(cause), Affected: []api.Key{p.Object}}
 				list[i].Severity = p.Severity
 			}
 		}
@@ -149,9 +130,9 @@ func awaitedMachine(chain []Link) string {
 }
 
 // heldUp returns the cause that holds up an object. It returns false if the object only needs more time.
-func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
+func heldUp(e *Explainer, s engine.Seen, chain []Link) (finding.Problem, bool) {
 	if len(chain) == 0 {
-		return Problem{}, false
+		return finding.Problem{}, false
 	}
 
 	last := chain[len(chain)-1]
@@ -160,10 +141,10 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 	case last.State == lifecycle.StateBlocked, last.State == lifecycle.StateRetrying, last.Result.Failures > 0:
 	case last.Step == api.TargetReady && !last.Since.IsZero() && e.scene.Now.Sub(last.Since) > unreadyFor:
 	default:
-		return Problem{}, false
+		return finding.Problem{}, false
 	}
 
-	p := Problem{Finding: e.causeOf(s, chain)}
+	p := finding.Problem{Finding: e.causeOf(s, chain)}
 	p.Object, p.Code, p.Severity = s.Object.Key, e.codeOf(last), cmp.Or(p.Severity, finding.Critical)
 	p.Observed = time.Time{} // an observation may word the cause, but the steps show the problem
 	if last.Of.Eval.Silent != "" {
@@ -193,13 +174,13 @@ func isStarting(e *Explainer, pod *lifecycle.Object) bool {
 }
 
 // besideSilence returns the cause that holds up a workload's pods on the machines that are not silent, if there is one.
-func besideSilence(e *Explainer, s engine.Seen) []Problem {
+func besideSilence(e *Explainer, s engine.Seen) []finding.Problem {
 	_, others := podsOf(e, s)
 	for _, key := range others {
 		pod, _ := e.See(key)
 		if chain := e.chainOf(pod); awaitedMachine(chain) == "" {
 			if p, ok := heldUp(e, s, chain); ok {
-				return []Problem{p}
+				return []finding.Problem{p}
 			}
 		}
 	}
@@ -224,10 +205,10 @@ func podsOf(e *Explainer, s engine.Seen) (working int, others []api.Key) {
 }
 
 // ownFindings returns the findings about an object and its pods, without those that it inherits from others.
-func ownFindings(e *Explainer, s engine.Seen) (list []Problem) {
+func ownFindings(e *Explainer, s engine.Seen) (list []finding.Problem) {
 	key := s.Object.Key
 	for _, f := range e.Findings(key) {
-		p := Problem{Finding: f}
+		p := finding.Problem{Finding: f}
 		if f.Continues != "" {
 			p.Code, p.Since = f.Continues, time.Time{} // the finding has the time of the last error
 		}
@@ -243,8 +224,10 @@ func ownFindings(e *Explainer, s engine.Seen) (list []Problem) {
 }
 
 // fold merges the problems with the same ID into the worst of them, and sorts the result. It overwrites the list.
-func fold(list []Problem) (folded []Problem) {
-	slices.SortStableFunc(list, func(a, b Problem) int { return cmp.Or(cmp.Compare(b.Severity, a.Severity), a.Object.Compare(b.Object)) })
+func fold(list []finding.Problem) (folded []finding.Problem) {
+	slices.SortStableFunc(list, func(a, b finding.Problem) int {
+		return cmp.Or(cmp.Compare(b.Severity, a.Severity), a.Object.Compare(b.Object))
+	})
 
 	index := make(map[string]int, len(list))
 	folded = list[:0]
@@ -277,7 +260,7 @@ func fold(list []Problem) (folded []Problem) {
 	return folded
 }
 
-func witnessOf(p Problem) string {
+func witnessOf(p finding.Problem) string {
 	if p.Observed.IsZero() && !p.IsReported() {
 		return ""
 	}

@@ -10,7 +10,7 @@ import (
 
 // Survey holds the problems of some objects, and says where further ones may be hidden.
 type Survey struct {
-	Problems []Problem
+	Problems []finding.Problem
 	// Took is how long the core was busy with the survey. The caller of [NewSurvey] sets it.
 	Took time.Duration
 
@@ -61,6 +61,6 @@ func (s Survey) Hides(object, witness string) bool {
 }
 
 // RestsOnMembers reports whether only machines with the rank member observe a problem. They may have made it up.
-func (s Survey) RestsOnMembers(p Problem) bool {
+func (s Survey) RestsOnMembers(p finding.Problem) bool {
 	return len(p.Witnesses) > 0 && !slices.ContainsFunc(p.Witnesses, func(machine string) bool { return !s.members[machine] })
 }

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/rules/traffic"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -23,7 +23,7 @@ func (t *Traffic) portHolder(ctx context.Context, port uint16) traffic.PortHolde
 	byProcess := map[string]traffic.PortHolder{}
 	err := t.Containers.eachStarted(ctx, func(o *lifecycle.Object) {
 		holder, status := traffic.PortHolder{Pod: o.Key.String(), Owner: pod.Owner(o), Port: port}, o.Results["container"].Outputs
-		if slices.ContainsFunc(pod.HostPorts(o.Fields), func(p host.HostPort) bool { return p.Host == port }) {
+		if slices.ContainsFunc(pod.HostPorts(o.Fields), func(p netstack.PodPort) bool { return p.Host == port }) {
 			declared = holder
 		}
 		if slices.Contains(o.Fields.Strings("spec.host"), "network") {

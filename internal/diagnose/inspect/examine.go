@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/peer"
@@ -38,7 +39,7 @@ func (n Inspector) Examine(ctx context.Context, after func(*peer.Core, *explain.
 }
 
 // Problems returns the problems of the cluster that the caller may see, the worst first. It evaluates every object, so call it rarely.
-func (n Inspector) Problems(ctx context.Context) (list []explain.Problem, err error) {
+func (n Inspector) Problems(ctx context.Context) (list []finding.Problem, err error) {
 	if err := n.Board.Refresh(ctx, observe.Scope{}); err != nil {
 		return nil, err
 	}

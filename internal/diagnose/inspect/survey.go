@@ -10,8 +10,8 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/pastforks"
 )
 
 // Survey is like [Inspector.Problems], for an alert. It has the rights of a viewer of a namespace, or with "" of the whole cluster.
@@ -25,7 +25,7 @@ func (n Inspector) Survey(ctx context.Context, namespace string) (survey explain
 	var began time.Time
 	input := func(c *peer.Core) explain.Input {
 		in := n.inputFor(viewer, c)
-		isForbidden, inFork := in.Hidden, fork.Membership(c.Incarnations)
+		isForbidden, inFork := in.Hidden, pastforks.Membership(c.Incarnations)
 		in.Hidden = func(key api.Key) bool { return isForbidden(key) || inFork(key) }
 		in.Observed, began = markHearsay(in, c.Catalog(), n.Untrusted), in.Now
 		return in

@@ -24,7 +24,7 @@ func TestWhatMembersSayOfASharedObjectKeepsThatObjectAndTakesNoOtherID(t *testin
 
 	var got []string
 	for _, f := range markHearsay(in, kinds.Catalog(), func(machine string) bool { return machine != "manager" }) {
-		got = append(got, explain.Problem{Finding: f}.ID())
+		got = append(got, finding.Problem{Finding: f}.ID())
 	}
 	want := append(
 		[]string{"site/shop/a:X:reported", "site/shop/a:X", "site/shop/b:X:reported", "site/shop/b:X:reported", "pod/shop/x:X", "machine/m1:X"},

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/dns"
 	"starling.dev/starling/netstack/service"
 )
@@ -33,7 +33,7 @@ func (s Settings) config(directory *service.Directory, upstream *dns.Forwarder, 
 	return dns.Config{
 		Address: s.Address.Addr(), Port: s.Address.Port(), Cluster: s.Cluster, NAT64: s.NAT64,
 		Directory: directory, Upstream: upstream.Ask, Search: upstream.Search, Log: log,
-		Translated: func(mode string) bool { return mode == host.IPv4CLAT },
+		Translated: func(mode string) bool { return mode == netstack.IPv4CLAT },
 	}
 }
 

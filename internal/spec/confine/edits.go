@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/pastforks"
 )
 
 // Result is a change set that may be written.
@@ -156,7 +157,7 @@ func checkNotGone(c *peer.Core, e peer.Edit) *api.Error {
 	if e.Kind != peer.EditApply {
 		return nil
 	}
-	f, isGone := fork.Gone(c.Incarnations, e.Key)
+	f, isGone := pastforks.Gone(c.Incarnations, e.Key)
 	if !isGone {
 		return nil
 	}

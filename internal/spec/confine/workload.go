@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/netstack"
 )
 
 // workload confines the spec of a pod, a deployment or a job.
@@ -25,7 +25,7 @@ func (f *Fork) workload(s *spec) {
 	s.remove("spec.network.routes", "spec.network.publish", pod.FieldProtocols, pod.FieldMachineNames)
 
 	const ipv4, onLoss = "spec.network.ipv4", "spec.onLoss"
-	if s.fields.String(ipv4) == host.IPv4CLAT { // the fence knows a pod by its link, which the NAT64 hides
+	if s.fields.String(ipv4) == netstack.IPv4CLAT { // the fence knows a pod by its link, which the NAT64 hides
 		s.remove(ipv4)
 		s.name("ipv4: clat")
 	}

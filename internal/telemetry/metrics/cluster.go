@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -91,7 +91,7 @@ func addSync(s *scrape, c *peer.Core) {
 	}
 }
 
-func addProblems(s *scrape, list []explain.Problem) {
+func addProblems(s *scrape, list []finding.Problem) {
 	for _, p := range list {
 		of := p.Object
 		s.set("starling_finding", 1, p.Severity.String(), p.Code, of.Kind, of.Namespace, of.Name, p.Check)

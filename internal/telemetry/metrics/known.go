@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 )
@@ -17,15 +16,15 @@ const knownFor = time.Minute
 // knownProblems keeps the problems between the scrapes of a cluster at rest, since finding them evaluates every object. It is not for
 // concurrent use.
 type knownProblems struct {
-	list  []explain.Problem
+	list  []finding.Problem
 	basis []string
 	at    time.Time
 }
 
 // of returns the problems, and calls find unless they were found lately on the same basis.
 func (k *knownProblems) of(
-	ctx context.Context, basis []string, now time.Time, find func(context.Context) ([]explain.Problem, error),
-) ([]explain.Problem, error) {
+	ctx context.Context, basis []string, now time.Time, find func(context.Context) ([]finding.Problem, error),
+) ([]finding.Problem, error) {
 	if now.Sub(k.at) < knownFor && slices.Equal(basis, k.basis) {
 		return k.list, nil
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 )
@@ -36,12 +35,12 @@ func TestProblemsAreFoundAgainAfterAChangeOrAMinute(t *testing.T) {
 	} {
 		now = now.Add(step.after)
 		searched := false
-		list, err := known.of(t.Context(), step.basis, now, func(context.Context) ([]explain.Problem, error) {
+		list, err := known.of(t.Context(), step.basis, now, func(context.Context) ([]finding.Problem, error) {
 			searched = true
 			if step.fails {
 				return nil, errors.New("the core is down")
 			}
-			return make([]explain.Problem, 1), nil
+			return make([]finding.Problem, 1), nil
 		})
 		if searched != step.wanted || (err != nil) != step.fails || (len(list) == 1) == step.fails {
 			t.Errorf("%s: searched %t, got %v, %v", step.name, searched, list, err)

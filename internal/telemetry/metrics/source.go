@@ -8,7 +8,6 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/telemetry/usage"
 	"starling.dev/starling/kinds/machine"
@@ -20,7 +19,7 @@ import (
 // Source has the parts of a peer from which the metrics come.
 type Source struct {
 	Core     *peer.Driver
-	Problems func(context.Context) ([]explain.Problem, error)
+	Problems func(context.Context) ([]finding.Problem, error)
 	// Observed returns the findings that the reachable machines have spread. It asks none of them.
 	Observed func(self string) []finding.Finding
 	// Meter is nil for a peer without a machine. Sites and Copies are not called then.

@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -76,7 +75,7 @@ func New(t testing.TB, pods int) *World {
 	})
 	Check(t, err)
 	t.Cleanup(func() { Check(t, w.network.Close()) })
-	Check(t, w.network.Routes(t.Context(), host.RoutePlan{Own: w.Own}))
+	Check(t, w.network.Routes(t.Context(), netstack.RoutePlan{Own: w.Own}))
 	for i := range pods {
 		w.addPod(i)
 	}
@@ -86,15 +85,15 @@ func New(t testing.TB, pods int) *World {
 func (w *World) addPod(i int) {
 	address := netstack.RandomAddress(w.Own, func() uint64 { return uint64(i + 1) })
 	name := fmt.Sprintf("pod%d", i)
-	path, err := w.network.Attach(w.T.Context(), host.PodNetwork{ID: name, Name: name, Address: address, IPv4: "masquerade"})
+	path, err := w.network.Attach(w.T.Context(), netstack.PodNetwork{ID: name, Name: name, Address: address, IPv4: "masquerade"})
 	Check(w.T, err)
 	w.Pods = append(w.Pods, Pod{name, path, address, w.network.PodIPv4(name)})
 }
 
-// SetIPv4 changes how a pod reaches IPv4, to a mode such as [host.IPv4None].
+// SetIPv4 changes how a pod reaches IPv4, to a mode such as [netstack.IPv4None].
 func (w *World) SetIPv4(i int, mode string) {
 	p := w.Pods[i]
-	_, err := w.network.Attach(w.T.Context(), host.PodNetwork{ID: p.Name, Name: p.Name, Address: p.Address, IPv4: mode})
+	_, err := w.network.Attach(w.T.Context(), netstack.PodNetwork{ID: p.Name, Name: p.Name, Address: p.Address, IPv4: mode})
 	Check(w.T, err)
 	w.Pods[i].IPv4 = w.network.PodIPv4(p.Name)
 }
@@ -106,7 +105,7 @@ var MachineAlias = netip.MustParseAddr("172.16.0.1")
 func (w *World) SetAliases(aliases ...string) {
 	seconds := map[netip.Addr]netip.Addr{MachineAlias: netstack.MachineAddress(w.Own)}
 	for i, p := range w.Pods {
-		pod := host.PodNetwork{ID: p.Name, Name: p.Name, Address: p.Address, IPv4: host.IPv4Masquerade}
+		pod := netstack.PodNetwork{ID: p.Name, Name: p.Name, Address: p.Address, IPv4: netstack.IPv4Masquerade}
 		if i < len(aliases) {
 			pod.Alias = netip.MustParseAddr(aliases[i])
 			seconds[pod.Alias] = netstack.SecondAddress(w.Own.Addr(), pod.Alias)

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/linux/hostports"
@@ -73,7 +72,7 @@ func (w *outside) translate(cfg clat.Config, pods ...int) {
 	})
 
 	for _, i := range pods {
-		w.SetIPv4(i, host.IPv4CLAT)
+		w.SetIPv4(i, netstack.IPv4CLAT)
 		check(w.T, device.Add(clat.Pod{ID: w.Pods[i].Name, Space: w.Pods[i].Space, Address: w.Pods[i].Address}))
 	}
 	w.nat64 = device
@@ -260,7 +259,7 @@ func TestLimitHoldsThroughTheNAT64(t *testing.T) {
 func TestLimitedPodWithoutIPv4StaysOutOfTheNAT64(t *testing.T) {
 	w := newOutside(t)
 	w.translate(clat.Config{})
-	w.SetIPv4(0, host.IPv4None)
+	w.SetIPv4(0, netstack.IPv4None)
 	_, err := w.nat64.Lead([]netip.Addr{w.Pods[0].Address})
 	check(t, err)
 

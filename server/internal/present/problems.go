@@ -14,9 +14,9 @@ import (
 )
 
 // Problems converts problems, with one entry for each cause. The silenced ones come last.
-func Problems(c *peer.Core, list []explain.Problem) (out []*apiv1.Problem) {
+func Problems(c *peer.Core, list []finding.Problem) (out []*apiv1.Problem) {
 	silenced := alerting.Silenced(c.Catalog(), c.Cluster(nil), list, time.Now())
-	convert := func(p explain.Problem) *apiv1.Problem {
+	convert := func(p finding.Problem) *apiv1.Problem {
 		return &apiv1.Problem{
 			Id: p.ID(), Finding: findingTo(p.Finding), Affected: uint32(len(p.Affected)), Intended: p.Intended, Silenced: silenced[p.ID()],
 		}
@@ -25,7 +25,7 @@ func Problems(c *peer.Core, list []explain.Problem) (out []*apiv1.Problem) {
 	for _, quiet := range []bool{false, true} {
 		part := list
 		if len(silenced) > 0 {
-			part = slices.DeleteFunc(slices.Clone(list), func(p explain.Problem) bool { return silenced[p.ID()] != quiet })
+			part = slices.DeleteFunc(slices.Clone(list), func(p finding.Problem) bool { return silenced[p.ID()] != quiet })
 		} else if quiet {
 			break
 		}
@@ -42,7 +42,7 @@ func Problems(c *peer.Core, list []explain.Problem) (out []*apiv1.Problem) {
 }
 
 // waiting returns an effect without an ID for each object that waits for a machine.
-func waiting(c *peer.Core, p explain.Problem, silenced bool) (effects []*apiv1.Problem) {
+func waiting(c *peer.Core, p finding.Problem, silenced bool) (effects []*apiv1.Problem) {
 	if !c.Catalog().Table(p.Object.Kind).IsMachine {
 		return nil
 	}

@@ -12,9 +12,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/docker"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/netstack"
 )
 
 // checkEntrances looks for the ways by which clients reach a service in Docker, and won't afterwards. A trial does not notice them,
@@ -68,11 +68,11 @@ func (p *Plan) lostPorts(service string) (lost []string) {
 }
 
 // publishes reports whether one of some ports replaces a binding for a container's port, such as 80/tcp.
-func publishes(ports []host.HostPort, b docker.Binding, target string) bool {
+func publishes(ports []netstack.PodPort, b docker.Binding, target string) bool {
 	number, protocol, _ := strings.Cut(target, "/")
 	inside, _ := strconv.Atoi(number)
 	outside, _ := strconv.Atoi(b.HostPort) // 0 if Docker chooses it, maybe from a range
-	return protocol != "sctp" && slices.ContainsFunc(ports, func(p host.HostPort) bool {
+	return protocol != "sctp" && slices.ContainsFunc(ports, func(p netstack.PodPort) bool {
 		return int(p.Pod) == inside && (outside == 0 || int(p.Host) == outside)
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/host/hosttest"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/volumes/volumetest"
 )
 
@@ -69,8 +70,8 @@ func (containers) Remove(context.Context, string) error { return nil }
 
 type network struct{}
 
-func (network) Attach(_ context.Context, p host.PodNetwork) (string, error) {
+func (network) Attach(_ context.Context, p netstack.PodNetwork) (string, error) {
 	return "/run/netns/" + p.ID, nil
 }
-func (network) Detach(context.Context, string) error         { return nil }
-func (network) Routes(context.Context, host.RoutePlan) error { return nil }
+func (network) Detach(context.Context, string) error             { return nil }
+func (network) Routes(context.Context, netstack.RoutePlan) error { return nil }

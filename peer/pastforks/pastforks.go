@@ -1,10 +1,12 @@
-package fork
+// Package pastforks tells from the log which objects belong to a fork, also to one that was deleted.
+package pastforks
 
 import (
 	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/fork"
 )
 
 // History returns all incarnations of a name, also the deleted ones, in the order in which they began.
@@ -22,7 +24,7 @@ func Membership(history History) func(api.Key) bool {
 
 		end, known := ends[name]
 		if !known {
-			end = lastEnd(history(Key(name)))
+			end = lastEnd(history(fork.Key(name)))
 			ends[name] = end
 		}
 		if end == 0 || end == notYet {
@@ -34,7 +36,7 @@ func Membership(history History) func(api.Key) bool {
 			return false
 		}
 		last := all[len(all)-1] // a machine that has not heard of the end may still add pods
-		return last.Began() <= end || api.Fields(last.Values()).Has(WorkloadMark)
+		return last.Began() <= end || api.Fields(last.Values()).Has(fork.WorkloadMark)
 	}
 }
 
@@ -44,7 +46,7 @@ const notYet = ^uint64(0)
 // lastEnd returns the HLC of the deletion of the last fork among the incarnations of a Namespace, or 0 if none is a fork.
 func lastEnd(namespaces []*crdt.Object) (end uint64) {
 	for _, o := range namespaces {
-		if !api.Fields(o.Values()).Has(FieldSource) {
+		if !api.Fields(o.Values()).Has(fork.FieldSource) {
 			continue
 		}
 		if o.HoldsName() {
@@ -62,18 +64,18 @@ func lastEnd(namespaces []*crdt.Object) (end uint64) {
 
 // projectOf returns the name of the project that an object is in, or whose Namespace it is.
 func projectOf(key api.Key) string {
-	if key == Key(key.Name) {
+	if key == fork.Key(key.Name) {
 		return key.Name
 	}
 	return key.Namespace
 }
 
 // Gone returns the deleted fork that a key would belong to, if no Namespace has had its name since.
-func Gone(history History, key api.Key) (Fork, bool) {
+func Gone(history History, key api.Key) (fork.Fork, bool) {
 	name := projectOf(key)
-	all := history(Key(name))
+	all := history(fork.Key(name))
 	if len(all) == 0 || slices.ContainsFunc(all, (*crdt.Object).HoldsName) {
-		return Fork{}, false
+		return fork.Fork{}, false
 	}
-	return Read(name, all[len(all)-1].Values())
+	return fork.Read(name, all[len(all)-1].Values())
 }
