@@ -52,7 +52,7 @@ APPS := .
 apps: ## Run real software from its Compose files, or the tests that match APPS (root; needs micromamba)
 	@scripts/packages apps
 	@$(MAKE) --no-print-directory build
-	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./internal/dev/apps
+	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./test/apps
 
 vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; DEBIAN=13, see scripts/vm-test)
 	@scripts/vm-test '$(VM)' $(STAGES)
@@ -64,7 +64,7 @@ lint: ## Check format, vet, staticcheck, the project's own rules, and the dashbo
 	go vet -tags apps,stress,system ./...
 	go vet -tags planted ./sim
 	go run honnef.co/go/tools/cmd/staticcheck -tags apps,stress,system ./...
-	go test -count=1 -tags system ./internal/dev/lint
+	go test -count=1 -tags system ./test/lint
 	scripts/web lint
 
 # Each target compiles all libraries again, so the default has each system and each processor once, without optimisation.
@@ -78,7 +78,7 @@ portable: ## Check that the program builds for macOS and Windows (TARGETS="darwi
 PARTS :=
 bench: ## Measure, side by side with others where they are named (root; PARTS="log net" for some)
 	@scripts/packages bench
-	go run ./internal/dev/bench $(PARTS)
+	go run ./test/bench $(PARTS)
 
 EXECUTIONS := 1000000
 fuzz: ## Feed each decoder EXECUTIONS=1000000 inputs that a fuzzer makes up
@@ -108,18 +108,18 @@ STORMS := 1,2,3
 STRESS := 30m
 soak: build ## Run a storm of 20 minutes for each seed of STORMS=1,2,3 and one with short leases, stress those for STRESS=30m, kill peers and rot disks ROUNDS=1000 times (root)
 	@scripts/packages test
-	go run ./internal/dev/soak/storm -peer $(PROGRAM) -seeds $(STORMS)
-	go run ./internal/dev/soak/storm -peer $(PROGRAM) -seeds 1 -short
-	ROUNDS=$(ROUNDS) STRESS=$(STRESS) go test -count=1 -timeout 0 -v -tags stress,system ./internal/dev/soak
+	go run ./test/soak/storm -peer $(PROGRAM) -seeds $(STORMS)
+	go run ./test/soak/storm -peer $(PROGRAM) -seeds 1 -short
+	ROUNDS=$(ROUNDS) STRESS=$(STRESS) go test -count=1 -timeout 0 -v -tags stress,system ./test/soak
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
-	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
+	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./peer/store
 
 generate: ## Generate code from api/v1/starling.proto, the rules of diagnosis and the tables of fields, and compile the programs in C
-	go run ./internal/dev/gen
+	go run ./scripts/gen
 	$(MAKE) reference
 
 reference: ## Generate docs/reference from the tables of fields, the help, and the lists of codes and metrics
-	go test ./api ./cmd/peer/internal/cli ./internal/base/claims ./internal/diagnose/explain ./internal/telemetry/metrics \
+	go test ./api ./cmd/peer/internal/cli ./internal/claims ./feature/diagnose/explain ./feature/telemetry/metrics \
 	  -run TestReferenceIsCurrent -rewrite-docs
 
 clean: ## Remove what was built

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/dev/manual"
+	"starling.dev/starling/test/manual"
 )
 
 func TestExplain(t *testing.T) {

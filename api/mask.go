@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/textfile"
 )
 
 // mask carries characters past the YAML parser that it would refuse or change, by moving them to a

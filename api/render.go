@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/textfile"
 )
 
 // Render returns an object as YAML, with its fields in the order of the table. ParseYAML returns

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/textfile"
 )
 
 // maxDocument is the size of the longest document, in bytes. It leaves room for comments, and for

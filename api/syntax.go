@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/textfile"
 )
 
 // versionLine matches the directive for the next document. Every version is read as YAML 1.2.

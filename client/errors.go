@@ -12,8 +12,8 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/base/rpc"
 )
 
 // NoPeerError means that no peer can be reached at a socket.

@@ -9,8 +9,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/test/rig"
 )
 
 // This example applies a spec, waits until its deployment has converged, and lists the pods.

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds"
 )
 

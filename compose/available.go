@@ -9,12 +9,12 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
+	"starling.dev/starling/sched/device"
 )
 
 // fitDevices leaves out the CDI devices with which a service would be refused, or have no machine. Most such services can do without a GPU.

@@ -12,7 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
-	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/envfile"
 )
 
 // copyMark is the extension that says whether a project runs under another name than its own. No file can set it.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/base/secretname"
-	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/secretname"
 )
 
 // A credential is stored like any other value. But it stays through a rollback, and through an apply that lacks it.

@@ -9,7 +9,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/device"
+	"starling.dev/starling/sched/device"
 )
 
 // devices converts devices, gpus, the reservations of devices, and runtime: nvidia. It needs the container's variables.

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/spec/device"
+	"starling.dev/starling/sched/device"
 )
 
 func TestEachWayToAskForAGPU(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 // dispensableSetting converts a setting of a middleware that refuses nobody, or else skips it.

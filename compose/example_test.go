@@ -8,7 +8,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/dev/bench/rig"
+	"starling.dev/starling/test/rig"
 )
 
 // This example converts a Compose file. It needs no cluster. To read files from a disk, call Read with Options.Files.

@@ -7,16 +7,16 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
+	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/kinds/site"
 )
 
 // isExempt is [exemption.Covers] for a client. A fork takes the files of its source, so it has the source's exemptions for those.
 func isExempt(ctx context.Context, c Cluster, topic string, u exemption.Use) (bool, error) {
-	behind, err := machineWithout(ctx, c, features.Privacy) // such a peer may not know the kind
+	behind, err := machineWithout(ctx, c, level.Privacy) // such a peer may not know the kind
 	if err != nil || behind != "" {
 		return behind != "", err
 	}

@@ -16,8 +16,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/computer"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/secret"
 )
 

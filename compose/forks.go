@@ -6,7 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/project/fork"
 )
 
 // visible returns the objects of some kinds that the caller may read, and that can concern the project. A fork has the names and the

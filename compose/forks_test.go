@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/project/fork"
 )
 
 // fork copies a project. As in a real fork, its sites get another host and a password.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // A router that can't be converted is left out. That is not safe if it guards some paths of a host, and another router serves them.

@@ -8,9 +8,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/spec/fork"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/project/fork"
 )
 
 // track returns the project with one labelled service, and the error of applying it.

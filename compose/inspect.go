@@ -11,8 +11,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/textfile"
 )
 
 // Limits of a project's files. Nodes and bytes count for all files together, and those of an alias each time.

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 )
 
 // fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then runs as it does in that
@@ -21,7 +21,7 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	}
 
 	for _, m := range machines.GetObjects() {
-		if !features.Lacks(m.GetStatus(), features.Latest()) || m.GetDeleting() {
+		if !level.Lacks(m.GetStatus(), level.Latest()) || m.GetDeleting() {
 			continue
 		}
 		if err := p.refuseMisread(m); err != nil {
@@ -41,7 +41,7 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 func (p *Project) refuseMisread(machine *apiv1.Object) error {
 	for _, key := range p.Keys() {
 		for _, path := range p.Objects[key].Paths() {
-			if features.Lacks(machine.GetStatus(), features.SinceValue(path, p.Objects[key][path])) {
+			if level.Lacks(machine.GetStatus(), level.SinceValue(path, p.Objects[key][path])) {
 				return fmt.Errorf("%s has a variable in %s, and the peer of %s is too old to keep that out of the history; run `peer upgrade`",
 					key, path, machine.GetKey().GetName())
 			}
@@ -55,7 +55,7 @@ func (p *Project) dropUnknown(machine api.Fields) (patterns []string) {
 	for key, fields := range p.Objects {
 		for path := range fields {
 			field, _ := kinds.Catalog().FieldOf(key.Kind, path)
-			if features.Lacks(machine, features.Since(kinds.Catalog(), key.Kind, path)) {
+			if level.Lacks(machine, level.Since(kinds.Catalog(), key.Kind, path)) {
 				delete(fields, path)
 				patterns = append(patterns, field.Path)
 			}

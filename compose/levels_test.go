@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 )
 
 // oneMachine is an empty cluster of a machine with this status.
@@ -24,15 +24,15 @@ func TestAnOlderPeerGetsNoNewField(t *testing.T) {
 	const field = "spec.network.metadata"
 	key := api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
 
-	for _, level := range []int{features.Floor, features.Latest()} {
+	for _, reported := range []int{level.Floor, level.Latest()} {
 		p := &Project{Namespace: "p", Objects: map[api.Key]api.Fields{key: {field: "true", app + "image": `"a"`}}}
-		if _, err := p.Track(t.Context(), oneMachine{"status.version": `"1"`, features.Field: api.Int(level)}, false); err != nil {
+		if _, err := p.Track(t.Context(), oneMachine{"status.version": `"1"`, level.Field: api.Int(reported)}, false); err != nil {
 			t.Fatal(err)
 		}
 
 		said := strings.Contains(strings.Join(p.Omitted, "\n"), field+": the peer of m1 is too old")
-		if old := level == features.Floor; p.Objects[key].Has(field) == old || said != old || !p.Objects[key].Has(app+"image") {
-			t.Errorf("level %d: got %v, and left out %q", level, p.Objects[key], p.Omitted)
+		if old := reported == level.Floor; p.Objects[key].Has(field) == old || said != old || !p.Objects[key].Has(app+"image") {
+			t.Errorf("level %d: got %v, and left out %q", reported, p.Objects[key], p.Omitted)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // settingLines maps the path of a setting, such as ".services.web.mem_limit", to each FILE:LINE that sets it. The items

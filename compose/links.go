@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	servicekind "starling.dev/starling/kinds/service"
 )
 
@@ -335,10 +335,10 @@ func (p *Project) setLinks(n neighbourhood, links []link) {
 }
 
 // machineWithout returns a machine whose peer lacks a feature level, or "".
-func machineWithout(ctx context.Context, c Cluster, level int) (string, error) {
+func machineWithout(ctx context.Context, c Cluster, needed int) (string, error) {
 	machines, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
 	for _, m := range machines.GetObjects() {
-		if features.Lacks(m.GetStatus(), level) && !m.GetDeleting() {
+		if level.Lacks(m.GetStatus(), needed) && !m.GetDeleting() {
 			return m.GetKey().GetName(), nil
 		}
 	}

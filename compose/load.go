@@ -19,8 +19,8 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/compose/internal/computer"
-	"starling.dev/starling/internal/spec/envfile"
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/textfile"
 )
 
 // maxServices is the maximum number of services in a project.

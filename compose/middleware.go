@@ -15,9 +15,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 const middlewares = "traefik.http.middlewares."

@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/secretname"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"

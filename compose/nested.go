@@ -13,8 +13,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
 

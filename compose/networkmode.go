@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // A service with `network_mode: service:NAME` is a guest: it runs as a further container in the pod of that service, its host.

@@ -13,9 +13,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/site"
 )
 
@@ -201,13 +201,13 @@ func (r optionalRoute) rival(own api.Key, sites map[api.Key]api.Fields) string {
 
 // oldPeer describes a machine that doesn't know all fields of the route's site, or returns "".
 func (r optionalRoute) oldPeer(key api.Key, f api.Fields, machines []*apiv1.Object) string {
-	level := 0
+	needed := 0
 	for path := range f {
-		level = max(level, features.Since(kinds.Catalog(), key.Kind, path))
+		needed = max(needed, level.Since(kinds.Catalog(), key.Kind, path))
 	}
 
 	for _, m := range machines {
-		if features.Lacks(m.GetStatus(), level) && !m.GetDeleting() {
+		if level.Lacks(m.GetStatus(), needed) && !m.GetDeleting() {
 			return fmt.Sprintf("the peer of %s is too old for this route of %s; upgrade it", m.GetKey().GetName(), r.host)
 		}
 	}

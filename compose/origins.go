@@ -12,8 +12,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/lazy"
 )
 
 // origin describes where the parts of one text come from. The zero value is that of a text which a Compose file has in full.

@@ -15,8 +15,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/computer"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/textfile"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/pod"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/consts"
 
-	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/envfile"
 )
 
 // dropBlanks takes the empty variables out of the shell's that have a stored value. CI sets a secret that it lacks to "".

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 var (

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/base/secretname"
-	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/secretname"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 )

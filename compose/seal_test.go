@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 )
 
 // words returns a list of service a as its container gets it.
@@ -110,7 +110,7 @@ func TestAVariableInACommandWaitsForAllPeersToBeUpgraded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := oneMachine{"status.version": `"0.4.0"`, features.Field: api.Int(features.Privacy - 1)}
+	old := oneMachine{"status.version": `"0.4.0"`, level.Field: api.Int(level.Privacy - 1)}
 	if _, err := p.Track(t.Context(), old, false); err == nil || !strings.Contains(err.Error(), "peer upgrade") {
 		t.Errorf("got %v, want a refusal", err)
 	}

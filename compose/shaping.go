@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/secretname"
 )
 
 // A variable that shapes a spec, as a tag, a port or a host does, is public. A vague name such as MEM_AUTH, a random look, or a second

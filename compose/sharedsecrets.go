@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/site"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/secretname"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/project/update"
 )
 
 const updateExtension = "x-update"

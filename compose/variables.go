@@ -13,7 +13,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/envfile"
+	"starling.dev/starling/internal/envfile"
 	"starling.dev/starling/kinds/secret"
 )
 

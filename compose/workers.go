@@ -10,8 +10,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/exemption"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/daemon/internal/home"
+	"starling.dev/starling/daemon/home"
 )
 
 func TestACloneStaysStoppedUntilAPersonDecides(t *testing.T) {

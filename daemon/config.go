@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/gossip"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/feature/upgrade"
 	"starling.dev/starling/netstack/linux"
-	"starling.dev/starling/upgrade"
+	"starling.dev/starling/peer/gossip"
+	"starling.dev/starling/peer/identity"
 )
 
 // Defaults for a machine that runs one peer.

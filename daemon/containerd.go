@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/oci"
+	"starling.dev/starling/feature/containers/oci"
 )
 
 // keyContainerd is the store's key for the socket of the system's containerd. It is set if the peer uses that one.

@@ -7,44 +7,44 @@ import (
 	"sync/atomic"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/images"
-	"starling.dev/starling/daemon/internal/inventory"
-	"starling.dev/starling/daemon/internal/mesh"
-	"starling.dev/starling/daemon/internal/placed"
-	"starling.dev/starling/daemon/internal/podnet"
-	"starling.dev/starling/daemon/internal/portrelay"
-	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/daemon/internal/probes"
-	"starling.dev/starling/daemon/internal/secrets"
-	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/daemon/internal/syncports"
-	"starling.dev/starling/daemon/internal/tunnels"
-	"starling.dev/starling/internal/auth/podsocket"
-	"starling.dev/starling/internal/data/exemptions"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/data/shares"
-	"starling.dev/starling/internal/data/updater"
-	"starling.dev/starling/internal/diagnose/alerting"
-	"starling.dev/starling/internal/logs/mask"
-	"starling.dev/starling/internal/logs/podlogs"
-	"starling.dev/starling/internal/logs/shipping"
-	"starling.dev/starling/internal/machine/apparmor"
-	"starling.dev/starling/internal/machine/standby"
-	"starling.dev/starling/internal/telemetry/advisor"
-	"starling.dev/starling/internal/telemetry/metrics"
-	"starling.dev/starling/internal/telemetry/usage"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/daemon/mesh"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/daemon/network/podnet"
+	"starling.dev/starling/daemon/network/podnet/tunnels"
+	"starling.dev/starling/daemon/network/portrelay"
+	"starling.dev/starling/daemon/placed"
+	"starling.dev/starling/daemon/placed/secrets"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/alerts"
+	"starling.dev/starling/feature/auth/podsocket"
+	"starling.dev/starling/feature/containers/datadir"
+	"starling.dev/starling/feature/containers/images"
+	"starling.dev/starling/feature/containers/images/pressure"
+	"starling.dev/starling/feature/containers/kernel/apparmor"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/containers/probes"
+	"starling.dev/starling/feature/containers/sleep"
+	"starling.dev/starling/feature/logs/podlogs"
+	"starling.dev/starling/feature/logs/shipping"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/feature/projects/updater"
+	"starling.dev/starling/feature/telemetry/advisor"
+	"starling.dev/starling/feature/telemetry/metrics"
+	"starling.dev/starling/feature/telemetry/usage"
+	"starling.dev/starling/feature/upgrade"
+	"starling.dev/starling/feature/upgrade/exemptions"
+	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/feature/volumes/drbd/syncports"
+	"starling.dev/starling/feature/volumes/shares"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/dns/standby"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
-	"starling.dev/starling/oci"
-	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/server"
-	"starling.dev/starling/upgrade"
-	"starling.dev/starling/vault"
-	"starling.dev/starling/volumes"
+	"starling.dev/starling/peer/vault"
+	"starling.dev/starling/peer/vault/mask"
 )
 
 // Daemon is a peer that was built by [Open]. Run runs it.
@@ -55,7 +55,7 @@ type Daemon struct {
 	core       *peer.Driver
 	network    *linux.Network
 	tunnels    *wireguard.Device
-	follower   *follower.Follower
+	follower   *network.Follower
 	runtime    *oci.Runtime
 	logs       *podlogs.Store
 	shipper    *shipping.Shipper
@@ -84,10 +84,10 @@ type Daemon struct {
 	advisor    *advisor.Advisor
 	updater    *updater.Updater
 	exemptions exemptions.Recorder
-	trials     *project.Follower
+	trials     *projects.Follower
 	meter      *usage.Meter
 	metrics    *metrics.Port
-	alerts     *alerting.Sender
+	alerts     *alerts.Sender
 
 	// The components above call each other through these parts. A component may get a part's methods before the part
 	// is complete, because nothing calls them before Run. See [Daemon.connect] and [Daemon.buildHost].
@@ -113,7 +113,7 @@ func Open(ctx context.Context, cfg Config) (*Daemon, error) {
 	if err := volumes.Reclaim(filepath.Join(cfg.Data, volumes.Dir)); err != nil { // first, since the store may need the space
 		cfg.Logger.Warn("can't free the space below the mount points of volumes", "error", err)
 	}
-	if err := migrate(ctx, cfg, false); err != nil {
+	if err := migrateData(ctx, cfg, false); err != nil {
 		return nil, err
 	}
 	h, member, err := home.Open(cfg.home())

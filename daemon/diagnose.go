@@ -7,20 +7,20 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/daemon/internal/withdrawal"
-	"starling.dev/starling/gossip"
-	"starling.dev/starling/internal/diagnose/alerting"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/facts"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/telemetry/history"
+	"starling.dev/starling/daemon/machine/withdrawal"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/alerts"
+	"starling.dev/starling/feature/containers/images/pressure"
+	"starling.dev/starling/feature/containers/sleep"
+	"starling.dev/starling/feature/diagnose/explain"
+	"starling.dev/starling/feature/diagnose/facts"
+	"starling.dev/starling/feature/diagnose/observe"
+	"starling.dev/starling/feature/telemetry/history"
 	"starling.dev/starling/kinds/machine"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/server"
+	"starling.dev/starling/peer/gossip"
 )
 
 // Examine reports problems on this machine that would keep a peer from working. It is used when no peer runs.
@@ -78,18 +78,18 @@ func (d *Daemon) newDoctor(links *facts.Links) *facts.Doctor {
 	ports := &facts.Ports{
 		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Tunnels: d.tunnels, Directory: d.follower.Directory(),
 		Self: d.name, Address: d.facts.Address.Load, PodPrefix: d.facts.PodPrefix, Open: d.follower.OpenPorts, CheckSync: checkSync,
-		Guards:  func() bool { return follower.HasGuardedPorts(d.follower) },
+		Guards:  func() bool { return network.HasGuardedPorts(d.follower) },
 		Metrics: func() machine.Metrics { return d.metrics.Settings() }, // the port is built later
 	}
 	return &facts.Doctor{Kernel: d.network, Ports: ports, Links: links, Proxy: d.follower, AppArmor: d.apparmor, Names: d.names}
 }
 
 // newAlertSender returns the sender of alerts. It uses the daemon's parts only once the core runs.
-func (d *Daemon) newAlertSender() *alerting.Sender {
-	return alerting.New(alerting.Config{
+func (d *Daemon) newAlertSender() *alerts.Sender {
+	return alerts.New(alerts.Config{
 		Cluster: d.home.Log.Cluster().String(), Secret: d.secrets.Value, Now: time.Now,
-		Stored: func(ctx context.Context, key api.Key) (s alerting.Stored, err error) {
-			err = d.core.Query(ctx, func(c *peer.Core) { s = alerting.StoredIn(c, key) })
+		Stored: func(ctx context.Context, key api.Key) (s alerts.Stored, err error) {
+			err = d.core.Query(ctx, func(c *peer.Core) { s = alerts.StoredIn(c, key) })
 			return s, err
 		},
 		Survey: func(ctx context.Context, namespace string) (explain.Survey, error) {

@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"path/filepath"
 
-	"starling.dev/starling/internal/base/claims"
-	"starling.dev/starling/internal/machine/standby"
+	"starling.dev/starling/internal/claims"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/dns"
+	"starling.dev/starling/netstack/dns/standby"
+	"starling.dev/starling/netstack/ipv4/clat"
 )
 
 const (

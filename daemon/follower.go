@@ -6,9 +6,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/netstack/relay"
-	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/feature/sites"
+	"starling.dev/starling/netstack/ipv4/relay"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -21,12 +21,12 @@ func (d *Daemon) buildFollower(context.Context) error {
 	}
 	cfg := d.followerConfig()
 	cfg.Self, cfg.Holder, cfg.SetAliases = name, d.network.NewHolder(), d.network.SetAliases
-	d.follower, err = follower.New(cfg)
+	d.follower, err = network.New(cfg)
 	return err
 }
 
-func (d *Daemon) followerConfig() follower.Config {
-	return follower.Config{
+func (d *Daemon) followerConfig() network.Config {
+	return network.Config{
 		Log: d.cfg.Logger, Cluster: d.facts.Cluster, Own: d.facts.Own,
 		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort,
 		Query: func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
@@ -48,7 +48,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		AwaitAt:     d.mesh.AwaitRequests,
 		Listening:   d.inventory.SetListening,
 		Answering:   d.inventory.SetPoolAddresses,
-		SitesSocket: site.Socket(d.cfg.Socket),
+		SitesSocket: sites.Socket(d.cfg.Socket),
 		SeparateVisitors: func(podID string, separate bool) {
 			_ = relay.SeparateVisitors(d.network.NamespacePath(podID), separate) // a pod without a network gets it when it is connected
 		},

@@ -5,16 +5,16 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/acme"
 	"starling.dev/starling/api"
-	"starling.dev/starling/daemon/internal/placed"
-	"starling.dev/starling/daemon/internal/podnet"
-	"starling.dev/starling/daemon/internal/secrets"
-	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/daemon/internal/tunnels"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/auth/keyproof"
-	"starling.dev/starling/oci"
+	"starling.dev/starling/daemon/network/podnet"
+	"starling.dev/starling/daemon/network/podnet/tunnels"
+	"starling.dev/starling/daemon/placed"
+	"starling.dev/starling/daemon/placed/secrets"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/containers/sleep"
+	"starling.dev/starling/feature/sites/acme"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/machine/keyproof"
 )
 
 // buildHost completes the host that the core was built with. It comes last, since steps use most parts.

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/backup"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/inventory"
-	"starling.dev/starling/gossip/join"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/store"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/peer/backup"
+	"starling.dev/starling/peer/gossip/join"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/store"
 )
 
 // ErrNoToken means that a machine without a cluster was told to join without a token.
@@ -45,7 +45,7 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 	if err != nil {
 		return "", err
 	}
-	if err := migrate(ctx, cfg, true); err != nil {
+	if err := migrateData(ctx, cfg, true); err != nil {
 		return "", err
 	}
 	h, err := home.OpenEmpty(cfg.home())

@@ -18,10 +18,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/gossip"
-	"starling.dev/starling/gossip/join"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/peer/gossip"
+	"starling.dev/starling/peer/gossip/join"
+	"starling.dev/starling/peer/identity"
 )
 
 // liveTrust follows a log that grows.

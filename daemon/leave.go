@@ -7,14 +7,14 @@ import (
 	"os"
 	"path/filepath"
 
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/internal/data/shares"
-	"starling.dev/starling/netstack/clat"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/feature/containers/datadir"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/feature/volumes/shares"
+	"starling.dev/starling/netstack/ipv4/clat"
 	"starling.dev/starling/netstack/wireguard"
-	"starling.dev/starling/oci"
-	"starling.dev/starling/oci/datadir"
-	"starling.dev/starling/volumes"
 )
 
 // ErrCloned is in the error of a peer that has stopped because another computer has its machine's key. Starting it again won't help.
@@ -87,7 +87,10 @@ func (d *Daemon) purge(ctx context.Context) error {
 	if err := d.syncPorts.Purge(); err != nil {
 		return err
 	}
-	if err := errors.Join(datadir.Of(d.cfg.Namespace).Remove(), d.network.Purge(ctx), clat.Purge(clat.Config{}), wireguard.Purge(), follower.Purge(d.followerConfig()), d.network.Close()); err != nil {
+	if err := errors.Join(
+		datadir.Of(d.cfg.Namespace).Remove(), d.network.Purge(ctx), clat.Purge(clat.Config{}), wireguard.Purge(),
+		network.Purge(d.followerConfig()), d.network.Close(),
+	); err != nil {
 		return fmt.Errorf("remove the pods' networks: %w", err)
 	}
 	return nil

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/daemon/internal/secrets"
-	"starling.dev/starling/daemon/internal/settings"
-	"starling.dev/starling/internal/logs/mask"
-	"starling.dev/starling/internal/logs/podlogs"
-	"starling.dev/starling/internal/logs/shipping"
+	"starling.dev/starling/daemon/placed/secrets"
+	"starling.dev/starling/feature/containers/images/pressure"
+	"starling.dev/starling/feature/logs/podlogs"
+	"starling.dev/starling/feature/logs/shipping"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/peer/sources/settings"
+	"starling.dev/starling/peer/vault/mask"
 )
 
 func (d *Daemon) newLogStore() *podlogs.Store {

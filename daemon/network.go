@@ -8,17 +8,17 @@ import (
 	"path/filepath"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/inventory"
-	"starling.dev/starling/daemon/internal/mesh"
-	"starling.dev/starling/daemon/internal/podnet"
-	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/daemon/mesh"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/daemon/network/podnet"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/containers/sleep"
+	"starling.dev/starling/internal/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
-	"starling.dev/starling/server"
 )
 
 func (d *Daemon) buildNetwork(context.Context) (err error) {
@@ -85,7 +85,7 @@ func (d *Daemon) buildMesh(name string) error {
 		Home: d.home, Name: name, Cluster: d.facts.Cluster, Verifier: d.verifier, Core: d.core, Logger: d.cfg.Logger,
 		Bind: d.cfg.Bind, Advertise: d.cfg.Advertise, GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort,
 		OnChange: d.follower.Nudge,
-		OnLoss:   func(id crdt.MachineID) { follower.Suspect(d.follower, id) },
+		OnLoss:   func(id crdt.MachineID) { network.Suspect(d.follower, id) },
 		OnLink:   d.tunnelPaths.Changed,
 		OnClone:  func(other netip.Addr) error { return home.MarkClone(d.cfg.home(), other) },
 		Refused:  func(from string, err error) { server.NoteRefusal(d.api, from, err) },

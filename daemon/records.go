@@ -6,9 +6,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"starling.dev/starling/daemon/internal/inventory"
-	"starling.dev/starling/gossip"
+	"starling.dev/starling/daemon/machine/inventory"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/gossip"
 )
 
 // This file has the daemon's part in the DNS records of sites.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"starling.dev/starling/netstack/site"
-	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/feature/containers/datadir"
+	"starling.dev/starling/feature/sites"
 )
 
 // retireTime bounds how long ending a machine's pods may take. The next start of the peer ends the rest.
@@ -18,7 +18,7 @@ func (d *Daemon) retire(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, retireTime)
 	defer cancel()
 	d.cfg.Logger.Info("this computer is no longer part of the cluster; stopping its pods")
-	site.Stop(site.Socket(d.cfg.Socket))
+	sites.Stop(sites.Socket(d.cfg.Socket))
 	none := func(string) bool { return false }
 	defer d.shares.UnblockAll(none)()
 	err := d.runtime.Sweep(ctx, none)

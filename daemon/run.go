@@ -10,11 +10,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/shutdown"
-	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/internal/data/shares"
-	"starling.dev/starling/oci"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/machine/shutdown"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/volumes/shares"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )

@@ -7,20 +7,20 @@ import (
 	"path/filepath"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/probes"
-	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/internal/auth/podsocket"
-	"starling.dev/starling/internal/machine/apparmor"
-	"starling.dev/starling/internal/machine/devices"
-	"starling.dev/starling/internal/machine/memory"
-	"starling.dev/starling/internal/telemetry/history"
-	"starling.dev/starling/internal/telemetry/usage"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/feature/auth/podsocket"
+	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/containers/kernel/apparmor"
+	"starling.dev/starling/feature/containers/kernel/devices"
+	"starling.dev/starling/feature/containers/kernel/memory"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/containers/probes"
+	"starling.dev/starling/feature/containers/sleep"
+	"starling.dev/starling/feature/telemetry/history"
+	"starling.dev/starling/feature/telemetry/usage"
+	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/oci"
-	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/volumes"
 )
 
 // buildRuntime uses the system's containerd if there is one, or else one that this peer supervises.
@@ -105,7 +105,7 @@ func (d *Daemon) newProberAndSleeper() (prober *probes.Prober, sleeper *sleep.Sl
 
 func (d *Daemon) newMeter() *usage.Meter {
 	return usage.NewMeter(usage.Config{
-		Core: d.core, Scope: d.cfg.Namespace, Data: d.cfg.Data, Uplink: d.network.Uplink, Traffic: follower.Traffic(d.follower),
+		Core: d.core, Scope: d.cfg.Namespace, Data: d.cfg.Data, Uplink: d.network.Uplink, Traffic: network.Traffic(d.follower),
 		Address:    d.facts.Address.Load,
 		History:    history.New(filepath.Join(d.cfg.Data, history.Dir)),
 		VolumeSize: func(key api.Key, version string) (int64, error) { return volumes.Used(d.volumes, key, version) },

@@ -7,33 +7,33 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/images"
-	"starling.dev/starling/internal/data/exemptions"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/data/updater"
-	"starling.dev/starling/internal/logs/shipping"
-	"starling.dev/starling/internal/telemetry/advisor"
-	"starling.dev/starling/internal/telemetry/measure"
-	"starling.dev/starling/internal/telemetry/metrics"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/containers/images"
+	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/logs/shipping"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/feature/projects/updater"
+	"starling.dev/starling/feature/telemetry"
+	"starling.dev/starling/feature/telemetry/advisor"
+	"starling.dev/starling/feature/telemetry/metrics"
+	"starling.dev/starling/feature/upgrade/exemptions"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/oci/imagestore"
-	"starling.dev/starling/server"
 )
 
 // buildServer creates the server of the API. It serves root, users and other members.
 func (d *Daemon) buildServer(context.Context) (err error) {
-	d.advisor = advisor.New(d.core, func(ctx context.Context, req *apiv1.MeasureRequest) (measure.Result, error) {
+	d.advisor = advisor.New(d.core, func(ctx context.Context, req *apiv1.MeasureRequest) (telemetry.Result, error) {
 		return server.Gather(ctx, d.api, req)
 	})
-	commitAs := func(author string) func(context.Context, project.Change, []api.Key) error {
-		return func(ctx context.Context, change project.Change, basis []api.Key) error {
+	commitAs := func(author string) func(context.Context, projects.Change, []api.Key) error {
+		return func(ctx context.Context, change projects.Change, basis []api.Key) error {
 			return server.Commit(ctx, d.api, author, change, basis)
 		}
 	}
 	d.updater = updater.New(updater.Config{Query: d.core.Query, Commit: commitAs(updater.Author), Registry: d.runtime.Images(), Now: time.Now})
-	d.trials = &project.Follower{Query: d.core.Query, Commit: commitAs(project.Author)}
+	d.trials = &projects.Follower{Query: d.core.Query, Commit: commitAs(projects.Author)}
 	d.exemptions = exemptions.Recorder{Core: d.core, Commit: commitAs(exemptions.Author), Log: d.cfg.Logger}
 	d.facts.Exempt = d.exemptions.Begin
 
@@ -59,7 +59,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Releases: d.cfg.releases(), Backup: backups.Write, Vault: d.vault, Volumes: d.volumes, Checks: collectors.Checks(),
 		Warn:    func(e lifecycle.Edited) []string { return append(settingFaults(e), d.relays.Warn(d.name(), e)...) },
 		WakePod: d.sleeper.Wake, Entrances: d.mesh.Entrances, Trust: d.verifier.Snapshot,
-		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
+		Traffic: network.Traffic(d.follower), Accesses: network.AccessLog(d.follower), Logs: d.logs,
 		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere,
 		EnforceMaintenance: d.follower.EnforceMaintenance,
 		BeforeDemotion: func(ctx context.Context) error {

@@ -6,12 +6,12 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/follower"
-	"starling.dev/starling/daemon/internal/podnet"
-	"starling.dev/starling/daemon/internal/tunnels"
-	"starling.dev/starling/internal/diagnose/facts"
+	"starling.dev/starling/daemon/network"
+	"starling.dev/starling/daemon/network/podnet"
+	"starling.dev/starling/daemon/network/podnet/tunnels"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/diagnose/facts"
 	"starling.dev/starling/netstack/linux"
-	"starling.dev/starling/server"
 )
 
 // serverNetwork joins the parts that answer the API server's questions about the network.
@@ -24,7 +24,7 @@ type serverNetwork struct {
 	// State describes these, and the tunnels.
 	kernel   *linux.Network
 	nat64    *podnet.NAT64
-	follower *follower.Follower
+	follower *network.Follower
 }
 
 // distances has the methods that the server asks for at run time.

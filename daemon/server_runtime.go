@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
-	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/oci"
-	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/containers/sleep"
 )
 
 // serverRuntime adapts the runtime to the API server.

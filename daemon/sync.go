@@ -16,17 +16,17 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/internal/syncports"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/data/pair/drbd"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/feature/volumes/drbd"
+	"starling.dev/starling/feature/volumes/drbd/syncports"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/wireguard"
-	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/store"
 	"starling.dev/starling/peer/voters"
-	"starling.dev/starling/store"
-	"starling.dev/starling/volumes"
 )
 
 // newSyncStore extends the daemon's store of volumes.

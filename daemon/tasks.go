@@ -3,20 +3,20 @@ package daemon
 import (
 	"context"
 
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/images"
-	"starling.dev/starling/daemon/internal/placed"
-	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/daemon/internal/serve"
-	"starling.dev/starling/daemon/internal/settings"
-	"starling.dev/starling/daemon/internal/withdrawal"
-	"starling.dev/starling/internal/base/heap"
-	"starling.dev/starling/internal/diagnose/alerting"
-	"starling.dev/starling/internal/machine/stall"
-	"starling.dev/starling/oci/datadir"
-	"starling.dev/starling/oci/imagestore"
-	"starling.dev/starling/server"
-	"starling.dev/starling/store"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/machine/withdrawal"
+	"starling.dev/starling/daemon/placed"
+	"starling.dev/starling/daemon/serve"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/alerts"
+	"starling.dev/starling/feature/containers/datadir"
+	"starling.dev/starling/feature/containers/images"
+	"starling.dev/starling/feature/containers/images/pressure"
+	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/containers/kernel/stall"
+	"starling.dev/starling/internal/gcpace"
+	"starling.dev/starling/peer/sources/settings"
+	"starling.dev/starling/peer/store"
 )
 
 // Task is one goroutine of a peer. Constructors start nothing; Run blocks until its context ends.
@@ -38,7 +38,7 @@ func (t task) String() string                { return t.name }
 
 // coreTasks returns the core, and the tasks that look after its disk and memory.
 func (d *Daemon) coreTasks() []Task {
-	alerts := alerting.Unsaved{Core: d.core, Sender: d.alerts, Present: d.mesh.Transport.Present, Observe: d.mesh.Observe, Log: d.cfg.Logger}
+	alerts := alerts.Unsaved{Core: d.core, Sender: d.alerts, Present: d.mesh.Transport.Present, Observe: d.mesh.Observe, Log: d.cfg.Logger}
 	withdrawer := &withdrawal.Withdrawer{
 		Data: d.cfg.Data, Store: d.cfg.home().StoreDir(), Core: d.core, Transport: d.mesh.Transport, Volumes: d.volumes,
 		Faults: d.pressure.Faults, Log: d.cfg.Logger,
@@ -56,8 +56,8 @@ func (d *Daemon) coreTasks() []Task {
 }
 
 func manageMemory(ctx context.Context) error {
-	heap.Pace()
-	heap.Trim(ctx)
+	gcpace.Pace()
+	gcpace.Trim(ctx)
 	return nil
 }
 

@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/daemon/internal/downgrade"
-	"starling.dev/starling/daemon/internal/home"
-	"starling.dev/starling/daemon/internal/mesh"
+	"starling.dev/starling/daemon/home"
+	"starling.dev/starling/daemon/mesh"
+	"starling.dev/starling/feature/upgrade"
+	"starling.dev/starling/feature/upgrade/downgrade"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/upgrade"
 )
 
 func (d *Daemon) buildUpgrader(context.Context) error {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"path/filepath"
 
-	"starling.dev/starling/oci"
-	"starling.dev/starling/volumes"
+	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/volumes"
 )
 
 func (d *Daemon) buildVolumes(context.Context) error {

@@ -21,8 +21,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/forkinfo"
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/spec/forkinfo"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )

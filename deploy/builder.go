@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/progress"
 )
 
 var builders = []string{"docker", "podman", "buildah"}

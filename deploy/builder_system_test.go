@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/dev/dockertest"
+	"starling.dev/starling/test/dockertest"
 )
 
 // workshop runs real builders. The command docker runs a script first, which may call the real one as $DOCKER.

@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )

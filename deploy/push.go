@@ -20,7 +20,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/progress"
 )
 
 // push sends the parts of an image that the peer lacks, and returns its digest. Layers are compressed for the

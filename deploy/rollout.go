@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/data/preflight"
+	"starling.dev/starling/deploy/preflight"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/base/rpc"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/kinds/project/verdict"
 )
 
 // ask returns the cluster's verdict.

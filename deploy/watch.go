@@ -11,9 +11,9 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/project/verdict"
 )
 
 const (

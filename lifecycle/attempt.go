@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"starling.dev/starling/internal/base/retry"
+	"starling.dev/starling/internal/retry"
 )
 
 // MaxBackoff is the longest wait between two attempts, whatever a server demands.

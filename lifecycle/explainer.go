@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // Explainer holds a kind's contributions to the answers of `peer why` and `peer status`. All its fields are optional.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"starling.dev/starling/internal/base/retry"
+	"starling.dev/starling/internal/retry"
 )
 
 // DefaultBudget is how often feedback may run a step again in one generation before backoff begins.

@@ -11,8 +11,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/loop"
+	"starling.dev/starling/test/rig"
 )
 
 // This loop announces each pod to a directory before its containers start, and withdraws it after they have stopped.

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 )
 
 // Machine is the input of MachinePlan.

@@ -8,8 +8,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"starling.dev/starling/internal/base/claims"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/claims"
+	"starling.dev/starling/internal/lazy"
 )
 
 // PodLinkPrefix begins the name of the machine's end of every pod's link. Firewall rules match

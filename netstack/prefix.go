@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 )
 
 // Lengths of the cluster's, the machines' and the services' prefixes.

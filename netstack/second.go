@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 )
 
 // An IPv4 alias stands for a pod, a service or a machine in all pods that have one. Its last 16 bits, its number, are unique in the

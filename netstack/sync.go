@@ -1,6 +1,6 @@
 package netstack
 
-import "starling.dev/starling/internal/base/claims"
+import "starling.dev/starling/internal/claims"
 
 // The devices of synchronous volumes listen at their machine's address, each on one of SyncPorts TCP ports from FirstSyncPort on.
 const (

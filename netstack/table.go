@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 )
 
 // TableName is the name of our one nftables table, of family inet.

@@ -9,9 +9,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/wire"
 )
 

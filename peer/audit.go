@@ -3,7 +3,7 @@ package peer
 import (
 	"time"
 
-	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/peer/audit"
 )
 
 // recordAudit adds the record of a request to this machine's trail.

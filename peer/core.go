@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"

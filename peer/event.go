@@ -5,9 +5,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/order"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 )

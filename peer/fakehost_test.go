@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/host/hosttest"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/host/hosttest"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // fakeHost completes everything at once, and records it.

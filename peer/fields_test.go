@@ -14,8 +14,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // The authorisation log never shrinks, and each login downloads it.

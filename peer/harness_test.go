@@ -11,15 +11,15 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // cluster drives a few cores by hand. Messages arrive at once, and actions end at once.

@@ -9,10 +9,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // TestRegistersOfEndedLeasesGo shows that voters delete the registers of ended leases, so that

@@ -6,8 +6,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/data/order"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/peer/order"
 )
 
 // OrderOf returns the order of a project's whole change sets.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // Demote gives this machine the rank member, permanently.

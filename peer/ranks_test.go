@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/peer/audit"
 )
 
 // demote asks a node to demote itself in bob's name, and returns its refusal.

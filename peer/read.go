@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/voters"
 )

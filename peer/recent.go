@@ -6,8 +6,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/update"
 	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // A removed machine's entries are refused although its results have the highest attempts. Other

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	deploymentkind "starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )

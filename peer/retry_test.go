@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/identity"
 )
 
 // A pod that fits nowhere is not evaluated again while nothing changes, but at once when there is room.

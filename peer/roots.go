@@ -7,8 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/update"
 	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/project/update"
 )
 
 // keptRevs is the number of an object's revisions, including the current one, whose images are kept. A

@@ -5,8 +5,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
+	"starling.dev/starling/kinds/project/update"
 )
 
 // withUpdates keeps the updated images of applied workloads. A rollback restores a spec as it was.
@@ -42,7 +42,7 @@ func (c *Core) BehindForUpdate(key api.Key, tag string) string {
 	if update.IsInRegistry(tag) && !c.Catalog().Table(key.Kind).HasContainers {
 		return ""
 	}
-	return features.Behind(c.Cluster(nil), features.Retention)
+	return level.Behind(c.Cluster(nil), level.Retention)
 }
 
 // lastFields returns the fields of the workload that an edit continues, or nil. It also continues the images of a deleted one,

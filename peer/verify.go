@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 const withVolume = "  containers: {app: {image: localhost/hello:1, mounts: {data: {path: /data}}}}\n  volumes: {data: {type: directory}}\n"

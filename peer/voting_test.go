@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // voters returns the voter set that a node knows, by name.

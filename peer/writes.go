@@ -13,12 +13,12 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/custom"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
@@ -303,13 +303,13 @@ func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, 
 
 // supported refuses a field that the peer of some machine would ignore, or whose value it would misread.
 func (w *writes) supported(key api.Key, path, value string) *api.Error {
-	since := max(features.Since(kinds.Catalog(), key.Kind, path), features.SinceValue(path, value))
+	since := max(level.Since(kinds.Catalog(), key.Kind, path), level.SinceValue(path, value))
 	if since == 0 {
 		return nil
 	}
 
 	c := w.c.Cluster(nil)
-	old := features.Behind(c, since)
+	old := level.Behind(c, since)
 	if old == "" {
 		return nil
 	}

@@ -3,10 +3,10 @@ package sim
 import (
 	"fmt"
 
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/sched"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 )

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/pair"
-	"starling.dev/starling/internal/data/pair/pairtest"
-	"starling.dev/starling/volumes/record"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/feature/volumes/pair/pairtest"
+	"starling.dev/starling/kinds/volume/record"
 )
 
 // The faults by which a disk loses writes without a trace. Invariant 19 exempts such a disk until its next full copy.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/volumes/pair"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/volumes/record"
 )
 
 // stranded checks invariant 10 once all machines are mended. It returns a volume that is not in sync, or a pod that does not run, or

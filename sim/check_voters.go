@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/identity"
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 )
 
 // voters checks the quorum: the voters of a set choose only one next set, and majorities of both

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/data/loss"
+	"starling.dev/starling/feature/diagnose/loss"
 	"starling.dev/starling/peer"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // The host implements host.DataProvider. It stores no values: a container depends only on the names of their files.

@@ -60,5 +60,5 @@
 // To test the checkers, planted_test.go plants bugs (go test -tags planted ./sim). Some faults are
 // invisible to a core and are tested with the real program: a disk that is copied to another
 // machine (package store), torn files and flipped bits (package store), and a peer that is killed
-// or cut off while people write (package internal/dev/soak).
+// or cut off while people write (package test/soak).
 package sim

@@ -9,9 +9,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // quick is a calm cluster of three with the times of real gossip. All its pods begin on the holder.

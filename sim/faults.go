@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/sim/random"
 )

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/audit"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/data/rollback"
-	"starling.dev/starling/internal/data/updater"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/feature/projects/rollback"
+	"starling.dev/starling/feature/projects/updater"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/audit"
 )
 
 const updatesOften = `update: {schedule: "* * * * *"},`
@@ -22,7 +22,7 @@ const updatesOften = `update: {schedule: "* * * * *"},`
 type following struct {
 	scenario
 	updater *updater.Updater
-	trials  *project.Follower
+	trials  *projects.Follower
 	build   int // that the tag means
 	broken  int // the build that crashes, or -1
 	// brokenIn limits the crashes to the workload of this name, unless it is "".
@@ -66,7 +66,7 @@ func (f *following) restart() {
 	}
 	now := func() time.Time { return f.leader().clock() }
 	f.updater = updater.New(updater.Config{Query: query, Commit: f.commit, Registry: f, Now: now})
-	f.trials = &project.Follower{Query: query, Commit: f.commit}
+	f.trials = &projects.Follower{Query: query, Commit: f.commit}
 }
 
 func (f *following) digest(build int) string { return fmt.Sprintf("sha256:%064x", build) }
@@ -107,7 +107,7 @@ func (f *following) writeAs(author string, edits ...peer.Edit) {
 	f.runFor(15 * time.Second)
 }
 
-func (f *following) commit(_ context.Context, change project.Change, _ []api.Key) error {
+func (f *following) commit(_ context.Context, change projects.Change, _ []api.Key) error {
 	at, edits := f.leader(), change.Edits
 	plans, fault := at.core.Plan("user:alice", edits)
 	if fault != nil {
@@ -119,7 +119,7 @@ func (f *following) commit(_ context.Context, change project.Change, _ []api.Key
 
 	if change.Snapshot {
 		f.updates++
-		for _, take := range rollback.NewPlan(at.core, plans, true, project.NeverServed).Takes {
+		for _, take := range rollback.NewPlan(at.core, plans, true, projects.NeverServed).Takes {
 			edits = append(edits, take.Mark(fmt.Sprint(f.updates), at.clock()))
 		}
 	}

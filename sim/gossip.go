@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/internal/spec/grace"
+	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"

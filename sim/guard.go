@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // guard simulates the process beside a leased pod, like oci.RunGuard. It knows only the pod, a deadline and a tenure. It acts whether

@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/host/hosttest"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/host/hosttest"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/sim/specs"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // simHost is the real state of a machine. The checker reads it instead of trusting what peers
@@ -88,7 +88,8 @@ func newHost(m *machine) *simHost {
 	}
 	return &simHost{
 		m: m, cpu: cpu, memory: memory,
-		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]netstack.PodNetwork{}, leases: map[string]host.Lease{}, guards: map[string]*guard{},
+		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]netstack.PodNetwork{},
+		leases: map[string]host.Lease{}, guards: map[string]*guard{},
 		made: map[made]bool{}, notes: map[string]map[string][2]string{}, volumes: m.newVolumes(), imageVolumes: map[string]string{},
 	}
 }

@@ -6,10 +6,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
 	"starling.dev/starling/sim/random"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
 

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 const withImageVolume = `containers: {app: {image: "` + imageWithVolume + `:1"}}`
@@ -185,13 +185,13 @@ func TestImageVolumesOfAllMachinesReturnAfterADrain(t *testing.T) {
 
 func TestImageVolumeIsAdoptedOnceAllPeersKnowIt(t *testing.T) {
 	s := scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true})
-	s.reportLevel(s.machines[2], features.Floor)
+	s.reportLevel(s.machines[2], level.Floor)
 	s.apply(s.machines[0], appWith(withImageVolume))
 	if n := len(s.liveVolumes()); n != 0 {
 		t.Fatalf("there are %d volumes while a peer does not know them", n)
 	}
 
-	s.reportLevel(s.machines[2], int64(features.Latest()))
+	s.reportLevel(s.machines[2], int64(level.Latest()))
 	s.wantImageData(0)
 	s.want(1, 1)
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/peer"

@@ -8,9 +8,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/gossip"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/gossip"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/sim/specs"
 )

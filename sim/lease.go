@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 )
 

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"time"
 
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // leaseTraffic follows the rounds for leases, to count what happens in them.

@@ -10,10 +10,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds/alias"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
@@ -60,7 +60,7 @@ func TestAPodLeavesAMembersAddressBehind(t *testing.T) {
 
 func TestARefusalForAMembersOldLevelNamesTheWayOut(t *testing.T) {
 	s, anchor, member := rankedScenario(t, pinned("m3"))
-	s.lie(member, "machine/m3", "inventory", features.Field, api.Int(features.Floor))
+	s.lie(member, "machine/m3", "inventory", level.Field, api.Int(level.Floor))
 
 	s.apply(anchor, "{kind: Deployment, name: web, spec: {disposable: true, "+plain+"}}")
 	if len(anchor.core.Objects("Deployment")) > 0 || !strings.Contains(s.log.String(), "`peer machine remove m3`") {

@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/sim/specs"
 
 	machinekind "starling.dev/starling/kinds/machine"

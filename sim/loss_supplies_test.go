@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/loss"
+	"starling.dev/starling/feature/diagnose/loss"
 	"starling.dev/starling/sim/random"
 )
 

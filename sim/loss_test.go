@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/loss"
+	"starling.dev/starling/feature/diagnose/loss"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
 	"starling.dev/starling/sim/specs"
-	"starling.dev/starling/volumes/record"
 )
 
 // mixedWorkloads returns random specs that differ in all that decides about their fate. If scarce is set, they need supplies that

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/loss"
-	"starling.dev/starling/internal/diagnose/rules/deadlines"
+	"starling.dev/starling/feature/diagnose/loss"
+	"starling.dev/starling/feature/diagnose/rules/deadlines"
 	"starling.dev/starling/kinds/volume"
 )
 

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/known"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/daemon/placed/known"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
 

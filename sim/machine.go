@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/sim/disk"

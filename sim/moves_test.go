@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/diagnose/explain"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/specs"
 )

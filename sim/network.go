@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // network carries messages between machines, unreliably.

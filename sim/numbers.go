@@ -6,8 +6,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 	"starling.dev/starling/sim/random"
 )
 

@@ -6,8 +6,8 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/volumes/pair"
 )
 
 // weakening alters the node of one life of a peer.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/diagnose/explain"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
 

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/audit"
-	"starling.dev/starling/internal/data/order"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/audit"
+	"starling.dev/starling/peer/order"
 )
 
 // version holds the specs of a project's files.
@@ -56,7 +56,7 @@ func (v version) equals(other version) bool { return maps.EqualFunc(v, other, ma
 
 // deployWhole writes files as the server does in a project's turn. With prune, it deletes the objects that they lack.
 func (f *following) deployWhole(at *machine, files version, prune bool) {
-	if change, isDue := project.Settle(at.core, api.DefaultNamespace); isDue {
+	if change, isDue := projects.Settle(at.core, api.DefaultNamespace); isDue {
 		at.post(peer.Write{Author: api.ProgramAuthor + "trial", Edits: change.Edits, Whole: change.Whole})
 		f.runFor(100 * time.Millisecond)
 	}

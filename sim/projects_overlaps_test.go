@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/project/update"
+	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
 )
 
@@ -27,7 +27,7 @@ func (f *following) wantObstacle(want string) {
 }
 
 func (f *following) recordedOutcome(revision int) verdict.State {
-	return project.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome
+	return projects.ReadNotes(peer.AuditTrail(f.leader().core)).End(f.revisions()[revision].Set).Outcome
 }
 
 func TestAStopHidesNoRunOfAnImage(t *testing.T) {

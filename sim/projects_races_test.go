@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
 )
 
@@ -28,14 +28,14 @@ func withTrials(t *testing.T, text string) *following {
 }
 
 // begin deploys files, and returns the rollout that the command follows.
-func (f *following) begin(at *machine, text string) project.Rollout {
-	files, before := f.versionOf(text), len(project.Revisions(at.core, api.DefaultNamespace))
+func (f *following) begin(at *machine, text string) projects.Rollout {
+	files, before := f.versionOf(text), len(projects.Revisions(at.core, api.DefaultNamespace))
 	f.deployWhole(at, files, false)
 	f.runFor(time.Second)
 
-	of := project.Rollout{Revs: map[api.Key]string{}, Workloads: slices.SortedFunc(maps.Keys(files), api.Key.Compare)}
+	of := projects.Rollout{Revs: map[api.Key]string{}, Workloads: slices.SortedFunc(maps.Keys(files), api.Key.Compare)}
 	of.Workloads = slices.DeleteFunc(of.Workloads, func(key api.Key) bool { return key.Kind == "Config" || key.Kind == "Secret" })
-	if all := project.Revisions(at.core, api.DefaultNamespace); len(all) > before {
+	if all := projects.Revisions(at.core, api.DefaultNamespace); len(all) > before {
 		of.Set = all[len(all)-1].Set
 	}
 	for key := range files {
@@ -45,9 +45,9 @@ func (f *following) begin(at *machine, text string) project.Rollout {
 	return of
 }
 
-func (f *following) wantVerdict(of project.Rollout, state verdict.State, reason string) {
+func (f *following) wantVerdict(of projects.Rollout, state verdict.State, reason string) {
 	f.t.Helper()
-	got := project.Standing(f.leader().core, of, project.Patience{IsAttended: true, Limit: 5 * time.Minute})
+	got := projects.Standing(f.leader().core, of, projects.Patience{IsAttended: true, Limit: 5 * time.Minute})
 	if got.State != state || !strings.Contains(got.Reason, reason) {
 		f.t.Fatalf("the verdict is %+v; want %q because of %q", got, state, reason)
 	}
@@ -208,14 +208,14 @@ func TestACutOffMachineUndoesNoMigration(t *testing.T) {
 	if obstacle := f.newest().Obstacle(f.leader().core); obstacle != "" {
 		t.Errorf("the majority can't go back, since %s", obstacle)
 	}
-	r, _ := project.Find(cut.core, f.newest().Set)
+	r, _ := projects.Find(cut.core, f.newest().Set)
 	if obstacle := r.Obstacle(cut.core); !strings.Contains(obstacle, "job/migrate") {
 		t.Errorf("the obstacle on %s is %q, want the job", cut.name, obstacle)
 	}
 }
 
 // bothSidesDeploy deploys with the majority and on a machine that is cut off. It returns the later rollout, which wins.
-func (f *following) bothSidesDeploy(loser, winner string, hasWinnerMajority bool) project.Rollout {
+func (f *following) bothSidesDeploy(loser, winner string, hasWinnerMajority bool) projects.Rollout {
 	first, second := f.machines[0], f.machines[2]
 	if hasWinnerMajority {
 		first, second = second, first

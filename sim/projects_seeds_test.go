@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/project"
+	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
 )
@@ -17,7 +17,7 @@ import (
 // deployers checks invariant 21. Two people deploy through any machines, while partitions come and go, clocks differ and voters change.
 type deployers struct {
 	*following
-	followers []*project.Follower // one for each machine
+	followers []*projects.Follower // one for each machine
 	versions  []version
 	waiting   []deployCommand
 	breaches  []string
@@ -27,7 +27,7 @@ type deployers struct {
 type deployCommand struct {
 	at    *machine
 	files version
-	of    project.Revision
+	of    projects.Revision
 }
 
 func newDeployers(t *testing.T, seed uint64) *deployers {
@@ -35,12 +35,12 @@ func newDeployers(t *testing.T, seed uint64) *deployers {
 	d := &deployers{following: &following{scenario: s}}
 	for _, m := range d.machines {
 		m.skew += d.random.chaos.Between(0, 5*time.Second)
-		d.followers = append(d.followers, &project.Follower{
+		d.followers = append(d.followers, &projects.Follower{
 			Query: func(_ context.Context, do func(*peer.Core)) error {
 				do(m.core)
 				return nil
 			},
-			Commit: func(_ context.Context, change project.Change, _ []api.Key) error {
+			Commit: func(_ context.Context, change projects.Change, _ []api.Key) error {
 				m.post(peer.Write{Author: api.ProgramAuthor + "trial", Edits: change.Edits, Whole: change.Whole})
 				return nil
 			},
@@ -68,8 +68,8 @@ func (d *deployers) deploy(at *machine) {
 // findCommands adds the deploys that their machines have written.
 func (d *deployers) findCommands(at *machine, files version) {
 	const field = "spec.containers.app.env.V"
-	for _, r := range project.Revisions(at.core, api.DefaultNamespace) {
-		i := slices.IndexFunc(r.Parts, func(p project.Part) bool { return p.Key == followerKey && p.Author == "user:alice" })
+	for _, r := range projects.Revisions(at.core, api.DefaultNamespace) {
+		i := slices.IndexFunc(r.Parts, func(p projects.Part) bool { return p.Key == followerKey && p.Author == "user:alice" })
 		if i < 0 {
 			continue
 		}
@@ -93,7 +93,7 @@ func (d *deployers) run(length time.Duration) {
 		d.waiting = slices.DeleteFunc(d.waiting, func(c deployCommand) bool {
 			rollout := rolloutOf(c.of)
 			rollout.Workloads = slices.SortedFunc(maps.Keys(c.files), api.Key.Compare)
-			state := project.Standing(c.at.core, rollout, project.Patience{IsAttended: true}).State
+			state := projects.Standing(c.at.core, rollout, projects.Patience{IsAttended: true}).State
 			if got := deployed(c.at); state.Runs() && !got.equals(c.files) {
 				d.breaches = append(d.breaches, fmt.Sprintf("a deploy of %v succeeds while %s has %v", c.files, c.at.name, got))
 			}

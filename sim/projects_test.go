@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/audit"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/project/update"
+	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/audit"
 )
 
 // migrated returns a project whose workloads have one image. web waits for the migration, and worker for web.
@@ -66,14 +66,14 @@ func (f *following) patch(deployment, path, value string) {
 	f.write(f.leader(), peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{path: api.Str(value)}})
 }
 
-func (f *following) revisions() []project.Revision {
-	return project.Revisions(f.leader().core, api.DefaultNamespace)
+func (f *following) revisions() []projects.Revision {
+	return projects.Revisions(f.leader().core, api.DefaultNamespace)
 }
 
 func (f *following) wantOutcomes(want ...verdict.State) {
 	f.t.Helper()
 	var got []verdict.State
-	for _, o := range project.Outcomes(f.leader().core, f.revisions()) {
+	for _, o := range projects.Outcomes(f.leader().core, f.revisions()) {
 		got = append(got, o.State)
 	}
 	if !slices.Equal(got, want) {
@@ -101,7 +101,7 @@ func (f *following) wantJobBuild(name string, build int) {
 
 func (f *following) rollBack(to string) (warnings string) {
 	f.t.Helper()
-	change, fault := project.Restore(f.leader().core, api.DefaultNamespace, to)
+	change, fault := projects.Restore(f.leader().core, api.DefaultNamespace, to)
 	if fault != nil {
 		f.t.Fatal(fault)
 	}
@@ -114,7 +114,7 @@ func (f *following) wantReport(parts ...string) {
 	f.t.Helper()
 	c, all := f.leader().core, f.revisions()
 	r := all[len(all)-1]
-	report := strings.Join(r.Report(c, project.ReadNotes(peer.AuditTrail(c)).End(r.Set)), "\n")
+	report := strings.Join(r.Report(c, projects.ReadNotes(peer.AuditTrail(c)).End(r.Set)), "\n")
 	for _, part := range parts {
 		if !strings.Contains(report, part) {
 			f.t.Fatalf("the report lacks %q:\n%s", part, report)
@@ -172,7 +172,7 @@ func TestNothingGoesBackAfterAMigration(t *testing.T) {
 	f.wantJobBuild("nightly", 0)
 	f.wantOutcomes(verdict.Applied, verdict.Failed, verdict.Works)
 
-	if _, fault := project.Restore(f.leader().core, api.DefaultNamespace, ""); fault == nil || !strings.Contains(fault.Error(), "already") {
+	if _, fault := projects.Restore(f.leader().core, api.DefaultNamespace, ""); fault == nil || !strings.Contains(fault.Error(), "already") {
 		t.Errorf("a second rollback gives %v, want that it skips the failed revision and changes nothing", fault)
 	}
 }

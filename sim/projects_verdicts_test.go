@@ -6,31 +6,31 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
 )
 
 // wantStanding checks the verdict for a person who waits for a revision, and has seen no progress for some time.
-func (f *following) wantStanding(r project.Revision, p project.Patience, state verdict.State, reason string) {
+func (f *following) wantStanding(r projects.Revision, p projects.Patience, state verdict.State, reason string) {
 	f.t.Helper()
 	p.IsAttended, p.Limit = true, 5*time.Minute
-	got := project.Standing(f.leader().core, rolloutOf(r), p)
+	got := projects.Standing(f.leader().core, rolloutOf(r), p)
 	if got.State != state || !strings.Contains(got.Reason, reason) {
 		f.t.Fatalf("with %+v, the verdict is %+v; want %q because of %q", p, got, state, reason)
 	}
 }
 
 // rolloutOf returns the rollout that a command follows after it has written a revision.
-func rolloutOf(r project.Revision) project.Rollout {
-	of := project.Rollout{Set: r.Set, Revs: map[api.Key]string{}}
+func rolloutOf(r projects.Revision) projects.Rollout {
+	of := projects.Rollout{Set: r.Set, Revs: map[api.Key]string{}}
 	for _, p := range r.Parts {
 		of.Revs[p.Key] = p.History.RevName(p.Change)
 	}
 	return of
 }
 
-func (f *following) newest() project.Revision {
+func (f *following) newest() projects.Revision {
 	all := f.revisions()
 	return all[len(all)-1]
 }
@@ -54,13 +54,13 @@ func TestACommandLearnsThatItsChangeWasReplaced(t *testing.T) {
 
 	f.patch("web", "spec.containers.app.env.OTHER", "field")
 	f.runUnjudged(20)
-	f.wantStanding(own, project.Patience{}, verdict.Works, "")
+	f.wantStanding(own, projects.Patience{}, verdict.Works, "")
 
 	f.patch("web", "spec.containers.app.image", built(2))
-	f.wantStanding(own, project.Patience{}, verdict.Replaced, "deployment/web")
+	f.wantStanding(own, projects.Patience{}, verdict.Replaced, "deployment/web")
 
 	f.write(f.leader(), peer.Edit{Kind: peer.EditDelete, Key: followerKey})
-	f.wantStanding(own, project.Patience{}, verdict.Replaced, "deployment/web")
+	f.wantStanding(own, projects.Patience{}, verdict.Replaced, "deployment/web")
 }
 
 func TestACrashLoopIsExcusedOnlyWhileOtherWorkloadsChange(t *testing.T) {
@@ -73,8 +73,8 @@ func TestACrashLoopIsExcusedOnlyWhileOtherWorkloadsChange(t *testing.T) {
 		f.ship(f.leader(), strings.ReplaceAll(specs, "containers: {app: {", "containers: {app: {probes: {readiness: {exec: [check]}}, "))
 		f.runUnjudged(40)
 
-		f.wantStanding(f.newest(), project.Patience{}, state, "")
-		f.wantStanding(f.newest(), project.Patience{Idle: 61 * time.Second}, verdict.Failed, "deployment/web: it keeps failing")
+		f.wantStanding(f.newest(), projects.Patience{}, state, "")
+		f.wantStanding(f.newest(), projects.Patience{Idle: 61 * time.Second}, verdict.Failed, "deployment/web: it keeps failing")
 	}
 }
 
@@ -82,13 +82,13 @@ func TestAMissingImageFailsARolloutOnlyIfThatIsAskedFor(t *testing.T) {
 	f := emptyProject(t, 7)
 	f.ship(f.leader(), withoutJobs("localhost/missing:1", "", ""))
 	f.runUnjudged(60)
-	f.wantStanding(f.newest(), project.Patience{NeedsImages: true}, verdict.Failed, "it can't start")
-	f.wantStanding(f.newest(), project.Patience{}, verdict.Waiting, "")
-	f.wantStanding(f.newest(), project.Patience{Idle: time.Hour}, verdict.TimedOut, "no progress")
+	f.wantStanding(f.newest(), projects.Patience{NeedsImages: true}, verdict.Failed, "it can't start")
+	f.wantStanding(f.newest(), projects.Patience{}, verdict.Waiting, "")
+	f.wantStanding(f.newest(), projects.Patience{Idle: time.Hour}, verdict.TimedOut, "no progress")
 
-	later := project.Rollout{Workloads: []api.Key{followerKey}, Since: f.leader().clock()}
-	patience := project.Patience{IsAttended: true, NeedsImages: true, Limit: time.Hour}
-	if got := project.Standing(f.leader().core, later, patience); got.State != verdict.Waiting {
+	later := projects.Rollout{Workloads: []api.Key{followerKey}, Since: f.leader().clock()}
+	patience := projects.Patience{IsAttended: true, NeedsImages: true, Limit: time.Hour}
+	if got := projects.Standing(f.leader().core, later, patience); got.State != verdict.Waiting {
 		t.Errorf("earlier attempts give %+v, although the image may have been loaded since", got)
 	}
 
@@ -118,7 +118,7 @@ func TestASilentMachineSuspendsNoVerdictOnOtherPods(t *testing.T) {
 		f.ship(f.leader(), tiedTo("web", "m1", 1)+tiedTo("worker", "m3", 1))
 		f.runRounds(4)
 		if broken < 0 {
-			f.wantStanding(f.newest(), project.Patience{Idle: time.Hour}, verdict.Unconfirmed, "deployment/worker")
+			f.wantStanding(f.newest(), projects.Patience{Idle: time.Hour}, verdict.Unconfirmed, "deployment/worker")
 		} else if end := f.newest().End(f.leader().core); !strings.Contains(end.Detail, "deployment/web") {
 			t.Errorf("the recorded outcome is %+v, want the failure of web", end)
 		}

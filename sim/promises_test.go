@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/alerting/decide"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/alerts/decide"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/specs"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/sim/random"
 )
 

@@ -9,13 +9,13 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 	"starling.dev/starling/sched"
 )
 

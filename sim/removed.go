@@ -7,8 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/sim/random"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/feature/projects/rollback"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )

@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
-	"starling.dev/starling/volumes/record"
 )
 
 // shopSpecs has a database, a second volume, and each kind of workload. The version is in the variable V.
@@ -310,7 +310,7 @@ func TestSnapshotWarnsOfARevisionThatDoesNotRun(t *testing.T) {
 	at := s.machines[0]
 	warnings := func() string {
 		plans, _ := at.core.Plan("user:alice", s.editsOf(fmt.Sprintf(shopSpecs, "next")))
-		return strings.Join(rollback.NewPlan(at.core, plans, true, project.NeverServed).Warnings, "\n")
+		return strings.Join(rollback.NewPlan(at.core, plans, true, projects.NeverServed).Warnings, "\n")
 	}
 	s.endJobs()
 	s.runFor(20 * time.Second)

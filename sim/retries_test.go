@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/specs"
 )
@@ -30,7 +30,7 @@ func (s shop) update(text string) rollback.Point {
 	if fault != nil {
 		s.t.Fatal(fault)
 	}
-	for _, take := range rollback.NewPlan(at.core, plans, true, project.NeverServed).Takes {
+	for _, take := range rollback.NewPlan(at.core, plans, true, projects.NeverServed).Takes {
 		edits = append(edits, take.Mark(fmt.Sprint(at.clock().Unix()), at.clock()))
 	}
 	s.write(at, edits...)

@@ -10,9 +10,9 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/volumes/record"
 )
 
 // scenario is a calm cluster in which a test causes the faults.

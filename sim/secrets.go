@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/vault"
+	"starling.dev/starling/peer/admit"
+	"starling.dev/starling/peer/vault"
 )
 
 // prepare completes and seals edits as the API of a machine does. The simulation keeps no values: its containers read none.

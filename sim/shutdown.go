@@ -3,10 +3,10 @@ package sim
 import (
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	machinekind "starling.dev/starling/kinds/machine"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // shutdown is an orderly shutdown of a machine, with the stages of the daemon's.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer/engine"
 )
 

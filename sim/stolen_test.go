@@ -7,9 +7,9 @@ import (
 
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 func TestATrueBatchProvesNoForkBesideIt(t *testing.T) {

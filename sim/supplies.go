@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // supply is something that a machine needs from elsewhere to start a pod.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/kinds/service"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 func TestASurveyKnowsWhatASilentMachineHides(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/data/pair/pairtest"
+	"starling.dev/starling/feature/volumes/pair/pairtest"
 	"starling.dev/starling/sim/random"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/pair"
-	"starling.dev/starling/internal/data/pair/pairtest"
-	"starling.dev/starling/volumes/record"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/feature/volumes/pair/pairtest"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/volume/record"
 )
 
 // syncDisk holds the volumes of a machine if [Config.Sync] is set. It implements [pair.Records] and [pair.Images].

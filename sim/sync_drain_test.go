@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/volumes/record"
+	"starling.dev/starling/kinds/volume/record"
 )
 
 // third returns the machine that had no disk of the volume at first.

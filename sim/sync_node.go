@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/volumes/pair"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/voters"

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
 	"starling.dev/starling/sim/specs"
-	"starling.dev/starling/volumes/record"
 )
 
 // owner is the person who works on a database with synchronous volumes.

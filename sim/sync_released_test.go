@@ -12,15 +12,15 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/data/pair"
-	"starling.dev/starling/internal/data/pair/pairtest"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/feature/volumes/pair/pairtest"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/sim/random"
-	"starling.dev/starling/volumes/record"
 )
 
 // A lab can't run DRBD. So the samples of synchronous volumes come from here: a release's core and its package pair write them on the
 // model, when scripts/freeze sets FREEZE.
-const releasesDir = "../internal/compat/testdata"
+const releasesDir = "../test/compat/testdata"
 
 // releasedSeed determines the keys of the machines.
 const releasedSeed = 1

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/host/hosttest"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/host/hosttest"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/volumes/record"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // syncStore mirrors volumes.SyncStore. Except for the methods that pods call, it runs in tasks.

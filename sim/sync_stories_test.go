@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/data/pair"
-	"starling.dev/starling/internal/data/pair/pairtest"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/feature/volumes/pair/pairtest"
 	"starling.dev/starling/kinds/volume"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/data/loss"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/diagnose/loss"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
 

@@ -7,13 +7,13 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 	"starling.dev/starling/sim/random"
 )
 

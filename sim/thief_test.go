@@ -45,7 +45,7 @@ func thiefMustTry(t *testing.T) []string {
 	for _, message := range typesIn(t, "../peer/wire") {
 		names = append(names, thiefSends+message)
 	}
-	for _, body := range typesIn(t, "../identity") {
+	for _, body := range typesIn(t, "../peer/identity") {
 		names = append(names, thiefSigns+body)
 	}
 	return names

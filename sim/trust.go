@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // newKey derives a key from the seed. Such keys are trusted only in the simulation.

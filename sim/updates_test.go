@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/access"
-	"starling.dev/starling/internal/data/rollback"
-	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/projects/rollback"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/peer"
 )
 

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
 	"starling.dev/starling/sim/specs"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 func (m *machine) newVolumes() volumetest.Disk {

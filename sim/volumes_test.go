@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/specs"
-	"starling.dev/starling/volumes/record"
 )
 
 // database is a calm cluster with one pod, whose volume has a copy.

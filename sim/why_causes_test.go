@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer/engine"
 )
 

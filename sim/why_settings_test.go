@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/peer"
 )
 

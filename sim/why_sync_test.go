@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/data/loss"
-	"starling.dev/starling/internal/machine/sources"
-	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/feature/diagnose/loss"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer/sources"
 )
 
 // listed returns the states that `peer volume ls` gives the home and the first copy.

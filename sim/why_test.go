@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
 

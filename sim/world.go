@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/base/queue"
-	"starling.dev/starling/internal/data/pair"
+	"starling.dev/starling/feature/volumes/pair"
+	"starling.dev/starling/internal/queue"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"

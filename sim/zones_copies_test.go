@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // copyZones returns the letters of the machines that have copies of the volume, sorted.

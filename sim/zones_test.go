@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
@@ -160,10 +160,10 @@ func (s scenario) reportLevel(old *machine, level int64) {
 	s.runFor(time.Minute)
 }
 
-func withLevel(step lifecycle.Step, level int64) func(context.Context, lifecycle.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
+func withLevel(step lifecycle.Step, reported int64) func(context.Context, lifecycle.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
 	return func(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		out, err := step.Do(ctx, h, in)
-		out[features.Field] = api.Int(level)
+		out[level.Field] = api.Int(reported)
 		return out, err
 	}
 }

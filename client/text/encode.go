@@ -16,8 +16,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/textfile"
 	"starling.dev/starling/kinds"
 )
 

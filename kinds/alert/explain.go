@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // TooManyProblems is the code of the notice that an alert sends instead of the problems that exceed its limit.

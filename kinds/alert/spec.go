@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // Spec holds what people have written about an alert.

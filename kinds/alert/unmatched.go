@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // unmatched reports the entries of spec.only that name no object within the alert's scope.

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
 )

@@ -3,7 +3,7 @@ package allow
 import (
 	"slices"
 
-	"starling.dev/starling/internal/base/labels"
+	"starling.dev/starling/internal/labels"
 	"starling.dev/starling/lifecycle"
 )
 

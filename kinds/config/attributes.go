@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds/host"
 )
 
 // AttributesFile is the file of an archive that lists the attributes of the others, as a JSON list of the lines of

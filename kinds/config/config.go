@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // Kind returns the kind Config. It has no steps, since its objects only hold data.

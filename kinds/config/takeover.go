@@ -3,8 +3,8 @@ package config
 import (
 	"fmt"
 
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // Hook is a custom loop's step, as its Step object declares it.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // reservedKinds are the names of future kinds. No custom kind may use one, so that an upgrade never

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // describeStep implements [lifecycle.Explainer.Describe]. It says when the step does not run.

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // Lifecycle returns the lifecycle that a Kind object, with defaults filled in, defines for the

@@ -3,7 +3,7 @@ package deployment
 import (
 	"fmt"
 
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/lifecycle"
 )
 

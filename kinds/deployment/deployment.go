@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/kinds/service"
 )
 
@@ -86,7 +86,7 @@ func moved() map[string]string {
 var own = append(podset.Own{
 	{Path: "spec.replicas", Type: api.TypeInt, Default: "1",
 		Doc: "How many pods there are; 0 to 1000."},
-	{Path: FieldReplicates, Type: api.TypeBool, Computed: "false", Since: features.Retention,
+	{Path: FieldReplicates, Type: api.TypeBool, Computed: "false", Since: level.Retention,
 		Doc: "Whether a pod may begin with empty spec.volumes beside others, because the program replicates its data, or its pods need " +
 			"none of each other's. Otherwise a second replica and spec.scaling are refused. It is not needed while the deployment has " +
 			"several replicas, nor for replicas whose volumes exist."},

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/backend"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
 )
 

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/backend"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack/service"
 )
 

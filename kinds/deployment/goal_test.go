@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 )
 
 func TestTheGoalOfTheReplicas(t *testing.T) {

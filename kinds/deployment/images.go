@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/digests"
-	"starling.dev/starling/kinds/internal/fields"
 )
 
 // A revision keeps the digests of its first pod. All later pods get them, and so does a rollback to it.

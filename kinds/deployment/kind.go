@@ -7,10 +7,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 )

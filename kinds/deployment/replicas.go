@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/fork"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/lifecycle"
 )
 

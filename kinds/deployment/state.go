@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/lifecycle"
 )
 

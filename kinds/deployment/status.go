@@ -3,9 +3,9 @@ package deployment
 import (
 	"time"
 
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -46,7 +46,7 @@ func table() api.Table {
 			"them off. The upgrade writes it, and `peer delete` ends it. Adding to one takes the role " +
 			"privileged. Its name identifies the default." + topicDocs(),
 		Fields: []api.Field{
-			{Path: FieldCovers, Type: api.TypeStrings, Since: features.Privacy,
+			{Path: FieldCovers, Type: api.TypeStrings, Since: level.Privacy,
 				Doc: "The objects that keep the earlier default. An entry may name a part of one, such as a port."},
 
 			{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},

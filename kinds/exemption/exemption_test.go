@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -45,18 +45,18 @@ func TestEverythingIsCoveredDuringAnUpgrade(t *testing.T) {
 	c := kindtest.NewCluster()
 	status := c.All[0].Results["inventory"].Outputs
 	status["status.version"] = api.Str("0.4.0")
-	status[features.Field] = api.Int(features.Floor)
+	status[level.Field] = api.Int(level.Floor)
 	if !Covers(c, "ports", port("shop", "80")) {
 		t.Error("a manager is behind, and the port is not covered")
 	}
 
 	other := c.All[1].Results["inventory"].Outputs
-	other[features.Field] = api.Int(features.Privacy)
+	other[level.Field] = api.Int(level.Privacy)
 	if Covers(c, "ports", port("shop", "80")) {
 		t.Error("one manager that went back has brought the earlier defaults back")
 	}
 
-	delete(other, features.Field)
+	delete(other, level.Field)
 	c.Dead["a"] = lifecycle.Member{Alive: true, Untrusted: true}
 	if Covers(c, "ports", port("shop", "80")) {
 		t.Error("a member's report has brought the earlier defaults back")

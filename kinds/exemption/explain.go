@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // Code is that of the finding which names an exemption.
@@ -45,7 +45,7 @@ func ofExemption(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 func unfinished(c lifecycle.Cluster) finding.Finding {
 	f := finding.Finding{Code: Code, Severity: finding.Notice, Sentence: "all objects keep the defaults from before the upgrade"}
-	if behind := features.Behind(c, features.Privacy); behind != "" {
+	if behind := level.Behind(c, level.Privacy); behind != "" {
 		f.Sentence += ", since " + behind + " is not upgraded"
 		f.Remedy = finding.Advise("Upgrade that machine, or remove it.")
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 )
@@ -72,12 +72,12 @@ func Upgrading(c lifecycle.Cluster) bool { return Exists(c, Upgrade()) || NoMana
 // NoManagerUpgraded reports whether all managers that have reported a release have reported an earlier one. One manager that goes
 // back later thus reopens nothing on the others.
 func NoManagerUpgraded(c lifecycle.Cluster) bool {
-	if features.ManagerBehind(c, features.Privacy) == "" {
+	if level.ManagerBehind(c, level.Privacy) == "" {
 		return false
 	}
 	return !slices.ContainsFunc(c.Objects("Machine"), func(m *lifecycle.Object) bool {
 		name := m.Key.Name
-		return c.Belongs(name) && !c.Member(name).Untrusted && m.Select(features.Field).Int(features.Field) >= features.Privacy
+		return c.Belongs(name) && !c.Member(name).Untrusted && m.Select(level.Field).Int(level.Field) >= level.Privacy
 	})
 }
 

@@ -3,11 +3,11 @@ package job
 import (
 	"slices"
 
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/digests"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )

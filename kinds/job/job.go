@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/schedule"
 )
 
@@ -24,7 +24,7 @@ const FieldCancel = "lifecycle.cancel"
 const FieldPaused = "lifecycle.schedulePaused"
 
 // PausedSince is the feature level that all machines need for [FieldPaused].
-const PausedSince = features.Privacy
+const PausedSince = level.Privacy
 
 // FieldInherited is the revision of a fork's job that counts as run.
 const FieldInherited = "lifecycle.inherited"

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/base/retry"
-	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/internal/retry"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 )
 
 // run is one execution of a job. It is open while it is queued or running, and closed after that.

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/workload"
-	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/lifecycle"
 )

@@ -6,10 +6,10 @@ import (
 	"net/netip"
 	"strings"
 
-	"starling.dev/starling/host"
-	"starling.dev/starling/host/hosttest"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/host/hosttest"
+	"starling.dev/starling/kinds/volume/volumetest"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/volumes/volumetest"
 )
 
 // Host is a fake machine. It does at once what steps ask for, and runs containers in memory. A

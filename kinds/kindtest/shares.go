@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // Shares implements [host.Host]. Mounts fail with the operation "shares".

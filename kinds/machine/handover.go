@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -41,14 +41,14 @@ func transferImages(ctx context.Context, h host.Host, in lifecycle.Inputs) (life
 }
 
 // deriveHandover returns the reads of the step handover. There are none if the machine is not drained, or if no other can take its
-// images. Nobody takes those of a member, and a peer below [features.Retention] does not know the step. A machine whose runtime is
+// images. Nobody takes those of a member, and a peer below [level.Retention] does not know the step. A machine whose runtime is
 // unavailable can give none, and that fault must not prevent its drain.
 func deriveHandover(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	if !isDrained(o) || c.Member(o.Key.Name).Untrusted || o.Results["runtime"].Code == api.RuntimeUnavailable {
 		return nil
 	}
 	c.Follow(api.Key{Kind: o.Key.Kind})
-	if features.Behind(c, features.Retention) != "" {
+	if level.Behind(c, level.Retention) != "" {
 		return nil
 	}
 

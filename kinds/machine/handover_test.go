@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -25,9 +25,9 @@ func (fleet) Member(name string) lifecycle.Member {
 
 func (f fleet) Objects(kind string) (list []*lifecycle.Object) {
 	for _, name := range f.names {
-		inventory := api.Fields{"status.version": `"1"`, features.Field: api.Int(features.Latest())}
+		inventory := api.Fields{"status.version": `"1"`, level.Field: api.Int(level.Latest())}
 		if name == "old" {
-			inventory[features.Field] = api.Int(features.Retention - 1)
+			inventory[level.Field] = api.Int(level.Retention - 1)
 		}
 		list = append(list, &lifecycle.Object{
 			Key: api.Key{Kind: kind, Name: name}, Fields: api.Fields{"lifecycle.target": api.Str(name)},

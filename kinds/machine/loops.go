@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/alias"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched/device"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -61,8 +61,8 @@ func inventory() lifecycle.Loop {
 			Outputs: []string{
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
-				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
-				device.FieldCDI, device.FieldNodes, features.FieldNoSync, fieldPoolAddresses, maintenance.FieldFoundPublic,
+				digests.FieldSupported, level.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
+				device.FieldCDI, device.FieldNodes, level.FieldNoSync, fieldPoolAddresses, maintenance.FieldFoundPublic,
 				maintenance.FieldSeenAddress, maintenance.FieldLackedSitePort,
 			},
 			Timeout: 10 * time.Second,
@@ -90,7 +90,7 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		"status.version":         api.Str(inv.Version),
 		"status.level":           api.Int(inv.Level),
 		digests.FieldSupported:   "true",
-		features.Field:           api.Int(features.Latest()),
+		level.Field:              api.Int(level.Latest()),
 		"status.address":         api.Str(address),
 	}
 	if u := inv.Upgrade; u.Phase != "" {
@@ -106,7 +106,7 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		out[pod.FieldNoMemoryCgroup] = api.Bool(true)
 	}
 	if inv.NoSync != "" {
-		out[features.FieldNoSync] = api.Str(inv.NoSync)
+		out[level.FieldNoSync] = api.Str(inv.NoSync)
 	}
 	if len(inv.CDI) > 0 {
 		out[device.FieldCDI] = api.List(inv.CDI...)

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 const (
@@ -71,14 +71,14 @@ func liveMachines(s *lifecycle.Scene) []*lifecycle.Object {
 // versionFindings reports a peer that is too old for the others, or else an unfinished upgrade.
 func versionFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	name := of.Object.Key.Name
-	if features.BelowFloor(of.Object) == nil || !s.Cluster.Member(name).Alive {
+	if level.BelowFloor(of.Object) == nil || !s.Cluster.Member(name).Alive {
 		return unfinishedUpgrade(s, of)
 	}
 
 	return []finding.Finding{{
 		Code: peerTooOld, Severity: finding.Warning, Machine: name,
 		Sentence: fmt.Sprintf("the peer of %s is older than %s, so no machine can join or be upgraded further",
-			of.Object.Key, features.FloorRelease),
+			of.Object.Key, level.FloorRelease),
 		Remedy: finding.Run("Upgrade it one release at a time, with %s.", "peer upgrade FILE --only "+name),
 	}}
 }

@@ -6,11 +6,11 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/keyproof"
 	"starling.dev/starling/kinds/alias"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/level"
+	"starling.dev/starling/kinds/machine/keyproof"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -42,7 +42,7 @@ func vet(r lifecycle.Report) bool {
 	}
 
 	if r.Step == "inventory" { // no older program can be a member, and the oldest machine decides which fields people may use
-		out[features.Field], out[digests.FieldSupported] = api.Int(max(out.Int(features.Field), firstLevelWithMembers)), "true"
+		out[level.Field], out[digests.FieldSupported] = api.Int(max(out.Int(level.Field), firstLevelWithMembers)), "true"
 	}
 
 	key, err := base64.StdEncoding.Strict().DecodeString(out.String("status.wireguard.key"))

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/auth/keyproof"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/kinds/machine/keyproof"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/exemption"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -24,7 +24,7 @@ const derivedEncrypts = "encrypts"
 
 // deriveEncrypts adds no field for a machine with an older peer, whose results would then never match the step's reads.
 func deriveEncrypts(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
-	isBehind := features.Lacks(o.Select("status.version", features.Field), features.Privacy)
+	isBehind := level.Lacks(o.Select("status.version", level.Field), level.Privacy)
 	if isBehind || exemption.Covers(c, exemption.PlainLinks, exemption.Use{Object: o.Key}) {
 		return nil
 	}

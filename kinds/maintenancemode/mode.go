@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/routing"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
+	"starling.dev/starling/kinds/site/routing"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -21,7 +21,7 @@ const (
 )
 
 // Since is the feature level that all machines need for the kind.
-const Since = features.Privacy
+const Since = level.Privacy
 
 // Kind returns the kind MaintenanceMode. It has no steps.
 func Kind() lifecycle.Kind {

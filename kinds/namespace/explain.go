@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 const (

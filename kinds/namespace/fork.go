@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 var forkFields = []api.Field{

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 )
 
 // FieldAccess is the role with which the containers of a pod call the API.

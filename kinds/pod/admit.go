@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/secretname"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/internal/secretname"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )

@@ -6,8 +6,8 @@ import (
 	"regexp"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/host"
 )
 
 var attributeFields = []api.Field{

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/fork"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
 )
 

@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // A container gets exactly the values of its spec, including keys with dots, and the paths and

@@ -6,12 +6,12 @@ import (
 	"path"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/device"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
+	"starling.dev/starling/sched/device"
 )
 
 const fieldCDI = "spec.containers.*.cdi"

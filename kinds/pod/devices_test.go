@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched/device"
 )
 
 // clusterWithDevices returns a cluster in which only b has a GPU.

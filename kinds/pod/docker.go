@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/level"
 )
 
 // DefaultsDocker is the value of spec.containers.*.defaults.
@@ -19,7 +19,7 @@ var dockerFields = []api.Field{
 		Doc: "With docker, the container gets Docker's defaults. Its soft limit of open files is the hard one, up to 1048576. " +
 			"A new volume has the mode and owner of the image's directory, or else 0755 and root. " +
 			"The file /.dockerenv exists, and /etc/hosts also has the first label of the host name."},
-	{Path: FieldDisposable, Type: api.TypeBool, Computed: "false", Since: features.Retention,
+	{Path: FieldDisposable, Type: api.TypeBool, Computed: "false", Since: level.Retention,
 		Doc: "Whether the pod may go on without the files in the VOLUMEs of its images when its machine is lost, as one of several " +
 			"replicas does. Otherwise a single replica waits for that machine, whatever its onLoss. New files take up to 2s to count. " +
 			"A machine that returns sets the files aside. It has no effect on the volumes that a spec names."},

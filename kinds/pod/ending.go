@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // This file decides whether the end of a container is a failure, and names its cause.

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
 )

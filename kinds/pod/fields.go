@@ -2,7 +2,7 @@ package pod
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/netstack"
 )
 
@@ -144,8 +144,10 @@ var podFields = []api.Field{
 			"A grace below 9s begins after 2.5s if the machine's kernel does not answer either, unless that machine can't be dialed " +
 			"directly. It also shortens a lease from 15s to the grace plus 6s, if a round of the voters takes less than 90ms. " +
 			"After the majority of the voters was lost, silent machines get as long as that lasted to reconnect, at most 30s."},
-	{Path: "spec.network.ipv4", Type: api.TypeString, Default: `"masquerade"`, Enum: []string{netstack.IPv4Masquerade, netstack.IPv4CLAT, netstack.IPv4None},
-		Doc: "How the pod reaches the IPv4 internet. With masquerade, it has a private IPv4 address. With clat, it has IPv6 only, and IPv4 is translated. In both cases its connections leave from its machine's address. With none, it has no IPv4."},
+	{Path: "spec.network.ipv4", Type: api.TypeString, Default: `"masquerade"`,
+		Enum: []string{netstack.IPv4Masquerade, netstack.IPv4CLAT, netstack.IPv4None},
+		Doc: "How the pod reaches the IPv4 internet. With masquerade, it has a private IPv4 address. With clat, it has IPv6 only, and " +
+			"IPv4 is translated. In both cases its connections leave from its machine's address. With none, it has no IPv4."},
 	{Path: "spec.network.ipv4Names", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether the names of services and deployments also have IPv4 addresses in this pod, for clients without IPv6. A relay " +
 			"carries their TCP and UDP. It doesn't work with runsc or kata. The relay accepts a connection before it has reached " +

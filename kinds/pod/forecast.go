@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
 )
 

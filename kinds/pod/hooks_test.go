@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 )
 
 func TestHooksReachTheRuntimeInTheOrderOfTheirNames(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/digests"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/lifecycle"
 )
 

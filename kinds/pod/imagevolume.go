@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // No spec shows the VOLUMEs of an image, so a pod starts with directories of its own for them, and reports that. Its image volume is
@@ -215,7 +215,7 @@ func isReplica(o *lifecycle.Object, c lifecycle.Cluster) bool {
 // knowsImageVolumes reports whether all peers know image volumes. The caller is evaluated again at each change of a machine.
 func knowsImageVolumes(c lifecycle.Cluster) bool {
 	c.Follow(api.Key{Kind: "Machine"})
-	return features.Behind(c, features.Retention) == ""
+	return level.Behind(c, level.Retention) == ""
 }
 
 // heldImageVolume is a pod's image volume while its machine holds that, even if the pod has finished. Otherwise it is zero.

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/kinds/features"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/netstack"
 )
 
@@ -57,7 +57,7 @@ var isolationFields = []api.Field{
 			"addresses and name servers, and no Allow limits them. The pod's own address leads to the first 256 ports on which they " +
 			"listen, except on the loopback. These connections pass the machine's input firewall, and end when the peer restarts. A " +
 			"Service for such ports takes the role privileged."},
-	{Path: FieldMetadata, Type: api.TypeBool, Computed: "false", Since: features.Privacy,
+	{Path: FieldMetadata, Type: api.TypeBool, Computed: "false", Since: level.Privacy,
 		Doc: "Whether the pod can connect to link-local addresses, and to the metadata services of clouds, which may hand out the " +
 			"machine's credentials. It takes the role privileged. The pod can always ask its own nameservers."},
 	{Path: "spec.sysctls.*", Type: api.TypeString,

@@ -4,17 +4,17 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
 
-// avoidOldPeers gives a fault to the machines whose peers would ignore a field of a pod, or are below [features.Floor]. Such a
+// avoidOldPeers gives a fault to the machines whose peers would ignore a field of a pod, or are below [level.Floor]. Such a
 // machine can have joined, returned, or gone back to its old program, after the field was written.
 func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) {
 	for _, o := range v.Objects("Machine") {
-		status := o.Select("status.version", features.Field)
-		if !features.Lacks(status, features.Latest()) {
+		status := o.Select("status.version", level.Field)
+		if !level.Lacks(status, level.Latest()) {
 			continue
 		}
 
@@ -22,8 +22,8 @@ func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) 
 		unknown := unknownField(spec, status)
 		switch {
 		case i < 0:
-		case features.Lacks(status, features.Floor):
-			machines[i].Fault = "has a peer that is older than " + features.FloorRelease
+		case level.Lacks(status, level.Floor):
+			machines[i].Fault = "has a peer that is older than " + level.FloorRelease
 		case unknown != "":
 			machines[i].Fault = "has a peer that is too old for " + unknown
 		}
@@ -34,7 +34,7 @@ func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) 
 func unknownField(spec, machine api.Fields) string {
 	paths := spec.Paths()
 	for _, field := range table.Fields {
-		if !features.Lacks(machine, field.Since) {
+		if !level.Lacks(machine, field.Since) {
 			continue
 		}
 		if i := slices.IndexFunc(paths, func(path string) bool { return api.Match(field.Path, path) }); i >= 0 {
@@ -42,7 +42,7 @@ func unknownField(spec, machine api.Fields) string {
 		}
 	}
 	for _, path := range paths {
-		if features.Lacks(machine, features.SinceValue(path, spec[path])) {
+		if level.Lacks(machine, level.SinceValue(path, spec[path])) {
 			return path
 		}
 	}

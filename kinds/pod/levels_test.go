@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -14,7 +14,7 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 	c, in := kindtest.NewCluster(), kindtest.Inputs(nil)
 	for _, m := range c.All {
 		m.Results["inventory"].Outputs["status.version"] = `"0.4.0"`
-		m.Results["inventory"].Outputs[features.Field] = api.Int(features.Floor)
+		m.Results["inventory"].Outputs[level.Field] = api.Int(level.Floor)
 	}
 	spec := api.Fields{"spec.containers.app.image": `"a"`}
 	c.All = append(c.All, &lifecycle.Object{Key: in.Key, ID: in.ID, Fields: spec})
@@ -32,7 +32,7 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 		t.Errorf("its volume goes to %s, where the pod can't run", home)
 	}
 
-	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Latest())
+	c.All[1].Results["inventory"].Outputs[level.Field] = api.Int(level.Latest())
 	if out, err := schedule(c, in); err != nil || out.String("status.machine") != "b" {
 		t.Errorf("after the upgrade of b: %v, %v", out, err)
 	}
@@ -53,7 +53,7 @@ func TestNoPodGoesToAPeerBelowTheFloor(t *testing.T) {
 }
 
 func TestAReferenceInACommandAvoidsAPeerThatWouldPassItOnAsText(t *testing.T) {
-	old := api.Fields{"status.version": `"0.4.0"`, features.Field: api.Int(features.Privacy - 1)}
+	old := api.Fields{"status.version": `"0.4.0"`, level.Field: api.Int(level.Privacy - 1)}
 	for path, want := range map[string]bool{"args": true, "probes.readiness.exec": true, "preStop.a.command": true, "env.A": false} {
 		spec := api.Fields{"spec.containers.app." + path: api.List("-p${secret/db:password}")}
 		if got := unknownField(spec, old) != ""; got != want {

@@ -2,7 +2,7 @@ package pod
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 )
 

@@ -2,7 +2,7 @@ package pod
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/secretname"
 )
 
 // Password is a container's environment variable that has one in clear text.

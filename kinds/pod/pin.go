@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/lifecycle"
 )
 

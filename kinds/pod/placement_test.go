@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/kindtest"

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/base/claims"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/internal/claims"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/netstack"
 )
 

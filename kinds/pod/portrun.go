@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/netstack"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/netstack"
 )
 
@@ -14,7 +14,7 @@ import (
 const FieldProtocols = "spec.protocols"
 
 var protocolFields = []api.Field{
-	{Path: FieldProtocols, Type: api.TypeStrings, Since: features.Privacy,
+	{Path: FieldProtocols, Type: api.TypeStrings, Since: level.Privacy,
 		Doc: "The protocols of host ports and loopback ports, by their numbers on the machine: [53/tcp, 53/udp, 10000-20000/udp]. " +
 			"A port that the list doesn't name opens for TCP."},
 }

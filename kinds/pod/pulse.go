@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/retry"
+	"starling.dev/starling/internal/retry"
 )
 
 // firstProbe is the delay of the first probe after a container's start. The delay doubles, up to

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
 )
 

@@ -3,7 +3,7 @@ package pod
 import (
 	"context"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/internal/workload"
 	"starling.dev/starling/kinds/volume"

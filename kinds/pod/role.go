@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 )
 
 func roleOf(f api.Fields, container string) string { return containersOf(f).Get(container).Role() }

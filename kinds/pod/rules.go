@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // This file finds programs that may lack a value of a config or secret, although the cluster has it.

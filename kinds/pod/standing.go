@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/spec/grace"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/grace"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"

@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/features"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
 )
 
@@ -108,7 +108,7 @@ func CommonMachine(o, deployment *lifecycle.Object, c lifecycle.Cluster) string 
 			}
 		}
 	}
-	if len(homes) != 1 || features.Behind(c, features.Retention) != "" { // an earlier release would wait for a surge pod with a host port
+	if len(homes) != 1 || level.Behind(c, level.Retention) != "" { // an earlier release would wait for a surge pod with a host port
 		return ""
 	}
 	return homes[0]

@@ -2,13 +2,13 @@ package pod
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/update"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
+	"starling.dev/starling/kinds/project/update"
 )
 
 // updateFields are those of a single pod. A deployment and a job have their own, and give their pods the updated images.
 var updateFields = []api.Field{
-	{Path: update.Images + ".*", Type: api.TypeString, Since: features.Retention,
+	{Path: update.Images + ".*", Type: api.TypeString, Since: level.Retention,
 		Doc: "The container's image with the digest that `peer update` has chosen. An apply keeps it, unless the container gets another " +
 			"image or refresh."},
 }

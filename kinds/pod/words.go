@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 )
 
 // The runtime gets a word with a reference as it is written, and the step data gives it a table with the word's meaning. So no value

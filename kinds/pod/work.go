@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 )
 

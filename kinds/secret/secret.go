@@ -3,7 +3,7 @@ package secret
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -51,7 +51,7 @@ var table = api.Table{
 				"file lacks, and keeps all others."},
 		{Path: Generate + ".*", Type: api.TypeInt, Unit: "characters",
 			Doc: "The length of a random value of letters and digits. It is generated once; `peer secret rotate` replaces it."},
-		{Path: SetBy + ".*", Type: api.TypeString, Enum: []string{string(FromSpec), string(FromHtpasswd)}, Since: features.Privacy,
+		{Path: SetBy + ".*", Type: api.TypeString, Enum: []string{string(FromSpec), string(FromHtpasswd)}, Since: level.Privacy,
 			Doc: "The kind of file that has set the value. The peer writes this, and removes the value when the next such file lacks it."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // Variables is the name of the secret in which a Compose project stores the values that come from outside its files.

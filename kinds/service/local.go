@@ -2,7 +2,7 @@ package service
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/netstack/service"
 )
 

@@ -3,8 +3,8 @@ package site
 import (
 	"slices"
 
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // failingInFront implements [lifecycle.Explainer.Affects]. It tells `why` of a backend about the requests to it that fail. They

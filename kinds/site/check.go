@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // expiryNotice is how long before its end a certificate becomes a finding.

@@ -2,7 +2,7 @@ package site
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 func corsFields(at string) []api.Field {

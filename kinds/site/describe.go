@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/selector"
 	servicekind "starling.dev/starling/kinds/service"
+	"starling.dev/starling/kinds/site/routing"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // describe implements [lifecycle.Explainer.Describe].

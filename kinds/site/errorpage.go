@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/site/routing"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 const (

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/allow"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/internal/backend"
@@ -15,6 +14,7 @@ import (
 	"starling.dev/starling/kinds/selector"
 	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack/service"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 )
 
 // Paths of the options that concern a whole site.
@@ -54,7 +54,7 @@ func optionFields() []api.Field {
 			Doc: "Further deployments or services that must admit each request, such as a list of banned addresses. They are written " +
 				"like forward, and asked before it, in this order. The pod gets none of their headers.",
 		}, api.Field{
-			Path: at + ".auth.passPassword", Type: api.TypeBool, Since: features.Privacy,
+			Path: at + ".auth.passPassword", Type: api.TypeBool, Since: level.Privacy,
 			Doc: "Whether the pod gets the header Authorization with the password of basic. It always gets the user in X-Forwarded-User.",
 		})
 	}

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/maintenancemode"
+	"starling.dev/starling/kinds/site/routing"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // The fields of a site's own switch for maintenance. They are no part of the spec, so neither an apply nor a rollback changes them.

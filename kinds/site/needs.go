@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack/service"
 )
 

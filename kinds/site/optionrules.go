@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 var (

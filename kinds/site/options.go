@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 // Options returns the options that apply to a route of a site, or nil if there are none. It leaves the users of basic authentication

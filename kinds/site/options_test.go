@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 func parse(t *testing.T, spec string) (api.Fields, error) {

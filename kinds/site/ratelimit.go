@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/kinds/site/routing"
 )
 
 // The bounds of a rate limit. Their product fits into a duration.

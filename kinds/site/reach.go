@@ -5,10 +5,10 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/pool"
 	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
 )

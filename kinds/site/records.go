@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"

@@ -3,7 +3,7 @@ package site
 import (
 	"slices"
 
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // The codes of the findings that follow from the requests that a machine has passed to pods.

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/secret"
 )
 

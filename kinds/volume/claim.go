@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 )
 
 // claim is a [host.Claim] as the log has it.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // This file delays a failover that would lose writes, while only the peer of the home is dead. The disk of that machine has all

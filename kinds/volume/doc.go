@@ -8,7 +8,7 @@
 //
 // volume.go is the table of fields, and explain.go begins the findings.
 //
-// The steps on the executor only say where the data should be. The home's disk decides whether it moves; see package volumes/record.
+// The steps on the executor only say where the data should be. The home's disk decides whether it moves; see package kinds/volume/record.
 // Pods follow a new home by their own derived fields, in kinds/pod/derive_volumes.go.
 //
 // # Terms

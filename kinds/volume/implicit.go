@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -27,7 +27,7 @@ const (
 // withImplicit returns the table of volumes with [FieldImplicit].
 func withImplicit(t api.Table) api.Table {
 	t.Fields = append(slices.Clip(t.Fields), api.Field{
-		Path: FieldImplicit, Type: api.TypeBool, Computed: "false", Since: features.Retention,
+		Path: FieldImplicit, Type: api.TypeBool, Computed: "false", Since: level.Retention,
 		Doc: "Marks the volume that keeps the VOLUMEs of a pod's images. Without a size, it does not count against a quota. " +
 			"It is deleted once its owner has been gone for 24h, and nothing mounts it. A spec that you apply for it ends both.",
 	})

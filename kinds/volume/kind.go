@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // This file reports the writes that a failover may have dropped, until a person decides: by accepting the loss, or by choosing other

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -19,14 +19,14 @@ func SyncLack(c lifecycle.Cluster, machine string) string {
 		return "does not belong to the cluster"
 	}
 
-	status := m.Select("status.version", features.FieldNoSync)
+	status := m.Select("status.version", level.FieldNoSync)
 	switch {
 	case c.Member(machine).Untrusted:
 		return "is a member, and only managers keep synchronous volumes"
 	case !fields.MachineStatus(status).HasVersion():
 		return "has not reported its inventory yet"
-	case status.Has(features.FieldNoSync):
-		return fmt.Sprintf("can't keep synchronous volumes (%s)", status.String(features.FieldNoSync))
+	case status.Has(level.FieldNoSync):
+		return fmt.Sprintf("can't keep synchronous volumes (%s)", status.String(level.FieldNoSync))
 	}
 	return ""
 }

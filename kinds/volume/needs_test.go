@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -20,7 +20,7 @@ func (noPods) Users(lifecycle.Cluster, api.Key) []volume.User { return nil }
 func pairedCluster() (*kindtest.Cluster, *lifecycle.Object) {
 	c := kindtest.NewCluster()
 	c.All[1].Results["inventory"] = lifecycle.Result{Started: c.Time, Outputs: api.Fields{
-		"status.version": `"1"`, features.Field: api.Int(features.Floor), features.FieldNoSync: `"no module"`,
+		"status.version": `"1"`, level.Field: api.Int(level.Floor), level.FieldNoSync: `"no module"`,
 	}}
 	status := api.Fields{"status.claims.a.machine": `"a"`, "status.claims.a.term": "1", "status.claims.a.note": `"sync;"`}
 	status["status.copies"] = api.List("b")

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // orphan is a volume that nothing uses, and whose owner is gone.

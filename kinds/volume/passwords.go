@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // This file tells people which passwords open a volume's backups. The step backup adds a new one, and only an admin removes others.

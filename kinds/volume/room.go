@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/internal/fields"
+	"starling.dev/starling/kinds/fields"
 )
 
 // FieldSnapshot says where the data from before a change set is. That change set writes it, so the volume's history lists them all.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 )
 

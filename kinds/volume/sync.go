@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )
 
-// This file has the steps of a synchronous volume. Package internal/data/pair decides which disk may be written.
+// This file has the steps of a synchronous volume. Package feature/volumes/pair decides which disk may be written.
 
 // syncGrace is the default grace of a synchronous volume. It ends before the old home's lease does.
 const syncGrace = 5 * time.Second

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 )
 
 // This file tells people the state of a synchronous volume.

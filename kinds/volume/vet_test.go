@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/internal/codec"
 	"starling.dev/starling/lifecycle"
 )

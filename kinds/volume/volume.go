@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/schedule"
 )
 
@@ -154,10 +154,10 @@ var ownFields = []api.Field{
 		Doc: "A machine that should become the home, the version of the data for which that holds, and the data that replaces it, if any. `peer volume` writes it, and `peer apply` ignores it."},
 	{Path: FieldBackup, Type: api.TypeInt,
 		Doc: "A counter that `peer volume backup` increments. `peer apply` ignores it."},
-	{Path: FieldRevoked, Type: api.TypeStrings, Since: features.Retention,
+	{Path: FieldRevoked, Type: api.TypeStrings, Since: level.Retention,
 		Doc: "The ID of a request of `peer volume revoke`, and the keys that it removes from the repository of the backups. " +
 			"Only an admin writes it, and `peer apply` ignores it."},
-	{Path: FieldAccepted, Type: api.TypeStrings, Since: features.Retention,
+	{Path: FieldAccepted, Type: api.TypeStrings, Since: level.Retention,
 		Doc: "The versions of the data whose last writes `peer volume accept` has given up. `peer apply` ignores it."},
 	{Path: FieldSnapshot, Type: api.TypeStrings,
 		Doc: "The machine, the name and the time of the data from before the change set that wrote this field. `peer apply` ignores it."},

@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"starling.dev/starling/internal/base/neterr"
+	"starling.dev/starling/internal/neterr"
 )
 
 const (

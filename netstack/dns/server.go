@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/base/lobby"
-	"starling.dev/starling/netstack/dns64"
+	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/netstack/dns/dns64"
 	"starling.dev/starling/netstack/linux"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/netstack/linux/nft"

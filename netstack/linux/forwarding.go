@@ -14,7 +14,7 @@ import (
 	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
 	"starling.dev/starling/netstack/linux/nft"

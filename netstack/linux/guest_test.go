@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/linuxtest"
 )
@@ -233,7 +233,9 @@ func TestIPv6IsTurnedOffUnderRunningPods(t *testing.T) {
 // The kernel refuses routes through the tunnel until its link has IPv6 again, and reports no change then.
 func TestOneRepairRestoresTheRoutesThroughATunnel(t *testing.T) {
 	a, b := tunnelled(t, "true")
-	plan := netstack.RoutePlan{Own: a.own, Routes: []netstack.MachineRoute{{Prefix: b.own, Machine: b.name, Via: b.node.IPv4.Addr(), Tunnel: true}}}
+	plan := netstack.RoutePlan{Own: a.own, Routes: []netstack.MachineRoute{
+		{Prefix: b.own, Machine: b.name, Via: b.node.IPv4.Addr(), Tunnel: true},
+	}}
 	a.cfg.Repair = func() error { a.sh(t, "sysctl -qw net.ipv6.conf.slwg.disable_ipv6=0"); return nil }
 	a.restart()
 	check(t, a.Routes(t.Context(), plan))

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 )
 
 // TestHolderLeavesAddressesInUseAlone shows that a machine takes neither its own address nor a neighbour's, and takes

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/fastpath"
+	"starling.dev/starling/netstack/ipv4/fastpath"
 )
 
 // Network manages one machine's part of the cluster's network.
@@ -68,7 +68,10 @@ func New(cfg Config) (*Network, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}
-	n := &Network{cfg: cfg, log: cfg.Log, seed: maphash.MakeSeed(), pods: map[string]netstack.PodNetwork{}, due: map[netip.Addr]int{}, lacking: map[string]bool{}}
+	n := &Network{
+		cfg: cfg, log: cfg.Log, seed: maphash.MakeSeed(),
+		pods: map[string]netstack.PodNetwork{}, due: map[netip.Addr]int{}, lacking: map[string]bool{},
+	}
 	if n.host, err = newSpace(fd, &n.writes); err != nil {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 )
 
 // WatchAddresses calls changed when the machine gains or loses an address that other machines can

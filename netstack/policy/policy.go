@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/labels"
+	"starling.dev/starling/internal/labels"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/labels"
+	"starling.dev/starling/internal/labels"
 )
 
 // Directory finds pods, services and machines by name and by address. Its methods may be called

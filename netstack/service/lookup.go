@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/labels"
+	"starling.dev/starling/internal/labels"
 )
 
 // Synced reports whether the directory is complete, so that missing objects don't exist.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/labels"
+	"starling.dev/starling/internal/labels"
 )
 
 // termsOf returns the terms of a pod or of a service's selector. The parent counts as a label without a name.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/gossip"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/gossip"
+	"starling.dev/starling/peer/identity"
 )
 
 // BenchmarkCarried measures one TCP stream through a direct tunnel, and through one that a third machine carries. The two take turns,

@@ -8,7 +8,7 @@ import (
 
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 
-	"starling.dev/starling/internal/base/claims"
+	"starling.dev/starling/internal/claims"
 	"starling.dev/starling/netstack"
 )
 

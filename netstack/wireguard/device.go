@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/netstack/wireguard/internal/udpstream"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack/wireguard/udpstream"
 )
 
 // The pause between two checks of a tunnel begins at recheckMin, and doubles. It grows further for a tunnel that works through its

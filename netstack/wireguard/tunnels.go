@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv6"
 
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/netstack/wireguard/internal/udpstream"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack/wireguard/udpstream"
 )
 
 const (

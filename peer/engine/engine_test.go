@@ -9,9 +9,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"

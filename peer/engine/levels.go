@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -11,7 +11,7 @@ import (
 func (v *view) UpToDate() bool {
 	if v.e.table.upToDate == nil {
 		v.e.table.upToDate = new(!slices.ContainsFunc(v.Objects("Machine"), func(m *lifecycle.Object) bool {
-			return v.Belongs(m.Key.Name) && features.Lacks(m.Results[inventoryStep].Outputs, features.Latest())
+			return v.Belongs(m.Key.Name) && level.Lacks(m.Results[inventoryStep].Outputs, level.Latest())
 		}))
 	}
 	return *v.e.table.upToDate

@@ -3,7 +3,7 @@ package engine
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"

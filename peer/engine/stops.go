@@ -6,10 +6,10 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/stoporder"
 	"starling.dev/starling/kinds"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine/stoporder"
 	"starling.dev/starling/peer/registry"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"starling.dev/starling/internal/base/queue"
+	"starling.dev/starling/internal/queue"
 )
 
 // wakeQueue orders the dates at which objects must be evaluated. An outdated one only causes a needless evaluation.

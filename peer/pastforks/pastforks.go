@@ -6,7 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/project/fork"
 )
 
 // History returns all incarnations of a name, also the deleted ones, in the order in which they began.

@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/rules"
+	"starling.dev/starling/peer/registry/rules"
 )
 
 // Fields that the registry reads of every object: its target, and the identity of its parent.

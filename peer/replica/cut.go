@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // CutOf returns the known heads of a machine's logs. Entries up to them stay valid after its

@@ -2,7 +2,7 @@ package replica
 
 import (
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 )

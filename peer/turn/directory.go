@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // Machine is a member of the cluster.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/wire"
 )

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 	"starling.dev/starling/sched"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/turn"
-	"starling.dev/starling/quorum"
 )
 
 // durablePrefix begins the keys of the registers that never expire while they have a value.

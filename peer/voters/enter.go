@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // This file lets a machine vote in a new set, once it holds every value that was chosen before.

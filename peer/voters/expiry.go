@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/quorum"
 )
 
 // This file decides when another machine's lease has certainly ended. There are two proofs.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 )
 
 // follower is a pod that runs under the leases of its volumes.

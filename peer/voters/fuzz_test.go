@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // FuzzDecodeProposal decodes the value of the voters' register, as any voter may send it.

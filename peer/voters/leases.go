@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/peer/quorum"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
-	"starling.dev/starling/quorum"
 )
 
 // Leases holds a lease from the voters for each leased pod whose containers this machine runs or is

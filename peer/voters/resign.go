@@ -3,7 +3,7 @@ package voters
 import (
 	"time"
 
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 )
 
 // This file lets a voter give up its seat before it leaves the cluster. The voters choose one set at a time, so any number may leave at

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/quorum"
 )
 
 // ticket makes a lease one that is granted only once, and never ends.

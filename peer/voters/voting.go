@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/sched"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/quorum"
 )
 
 func appendBool(b []byte, v bool) []byte {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/quorum"
 )
 
 // Propose carries the request of a round to a voter, for the register Key.

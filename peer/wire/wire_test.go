@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/quorum"
 )
 
 func samples() []Message {

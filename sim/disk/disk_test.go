@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/store/storetest"
+	"starling.dev/starling/peer/store/storetest"
 )
 
 // TestDiskConforms tests that the simulated disk behaves like the real one.

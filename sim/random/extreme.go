@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/quorum"
+	"starling.dev/starling/peer/quorum"
 )
 
 // Most returns a number near the largest one with this many bits. For 64 bits it may overflow to 0.

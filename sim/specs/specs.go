@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"

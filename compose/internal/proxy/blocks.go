@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 var (

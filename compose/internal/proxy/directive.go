@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 var (

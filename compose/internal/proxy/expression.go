@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // truth is a value of three-valued logic. "And" is the minimum, and "or" the maximum.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/internal/textfile"
 )
 
 // maxFile is the most bytes in a file of settings.

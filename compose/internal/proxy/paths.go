@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // Path is one path, or all that begin with a text.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/spec/grace"
+	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/lifecycle"
 )
 

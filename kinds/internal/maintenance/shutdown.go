@@ -2,7 +2,7 @@ package maintenance
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/base/splice"
+	"starling.dev/starling/internal/splice"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/ipv4/relay"
 	"starling.dev/starling/netstack/linux"
-	"starling.dev/starling/netstack/relay"
 )
 
 // loopback makes host ports answer at 127.0.0.1 and ::1. The kernel does not forward packets

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/netstack/clat"
+	"starling.dev/starling/netstack/ipv4/clat"
 	"starling.dev/starling/netstack/linux/policies"
 	"starling.dev/starling/netstack/policy"
 )

@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/clat"
+	"starling.dev/starling/netstack/ipv4/clat"
 	"starling.dev/starling/netstack/linux/hostports"
 	"starling.dev/starling/netstack/linux/linuxtest"
 	"starling.dev/starling/netstack/policy"

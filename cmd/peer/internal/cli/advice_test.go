@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"starling.dev/starling/internal/dev/lint"
-	"starling.dev/starling/internal/dev/manual"
+	"starling.dev/starling/test/lint"
+	"starling.dev/starling/test/manual"
 )
 
 var loadSource = sync.OnceValues(func() (*lint.Tree, error) { return lint.Load(os.DirFS("../../../..")) })
@@ -189,7 +189,7 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 	}
 
 	for _, f := range sourceTree(t).Files {
-		if !f.Test() && !f.Generated && !strings.HasPrefix(f.Path, "internal/dev/") {
+		if !f.Test() && !f.Generated && !strings.HasPrefix(f.Path, "test/") && !strings.HasPrefix(f.Path, "scripts/") {
 			add(f.Path, inGo(f.Syntax))
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/spec/verdict"
+	"starling.dev/starling/kinds/project/verdict"
 )
 
 func TestApplyWaitsForTheRollout(t *testing.T) {

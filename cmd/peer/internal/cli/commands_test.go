@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/spec/wire"
 )
 
 func web() *apiv1.Key { return &apiv1.Key{Kind: "Pod", Namespace: "default", Name: "web"} }

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/cmd/peer/internal/cli/containers"
-	"starling.dev/starling/cmd/peer/internal/cli/specs"
-	"starling.dev/starling/cmd/peer/internal/cli/workloads"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/containers"
+	"starling.dev/starling/cmd/peer/internal/specs"
 	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/cmd/peer/internal/workloads"
 )
 
 const composeHelp = `Run Compose's commands for the project in this directory. For another project, write -n PROJECT after the command.

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/cmd/peer/internal/cli/local"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/local"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/release"
-	"starling.dev/starling/release/releasetest"
+	"starling.dev/starling/feature/upgrade/release"
+	"starling.dev/starling/feature/upgrade/releasetest"
 )
 
 // onWorkstation runs a command line as on macOS or Windows, without a peer.

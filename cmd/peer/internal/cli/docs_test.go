@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/internal/dev/manual"
+	"starling.dev/starling/test/manual"
 )
 
 var rewriteDocs = flag.Bool("rewrite-docs", false, "rewrite docs/reference/commands.md")

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/cmd/peer/internal/cli/local"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/local"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 

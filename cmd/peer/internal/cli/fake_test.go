@@ -19,9 +19,9 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/cli/local"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/local"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 

@@ -6,13 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/cmd/peer/internal/cli/cluster"
-	"starling.dev/starling/cmd/peer/internal/cli/containers"
-	"starling.dev/starling/cmd/peer/internal/cli/data"
-	"starling.dev/starling/cmd/peer/internal/cli/inspect"
-	"starling.dev/starling/cmd/peer/internal/cli/specs"
-	"starling.dev/starling/cmd/peer/internal/cli/workloads"
+	"starling.dev/starling/cmd/peer/internal/cluster"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/containers"
+	"starling.dev/starling/cmd/peer/internal/data"
+	"starling.dev/starling/cmd/peer/internal/inspect"
+	"starling.dev/starling/cmd/peer/internal/specs"
+	"starling.dev/starling/cmd/peer/internal/workloads"
 )
 
 // habitCommands returns commands for words that people know from other tools. A word with the same meaning as one of our

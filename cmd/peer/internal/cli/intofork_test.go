@@ -6,7 +6,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/spec/fork"
+	"starling.dev/starling/kinds/project/fork"
 )
 
 func TestTheFilesOfASourceChangeOnlyItsFork(t *testing.T) {

@@ -3,8 +3,8 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/cmd/peer/internal/cli/inspect"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/inspect"
 )
 
 // listOf returns a command ls, which is `peer get` for one kind.

@@ -7,8 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/peer/audit"
 )
 
 func TestNoQuestionBeforeARemovalThatIsRefused(t *testing.T) {

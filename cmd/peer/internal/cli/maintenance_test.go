@@ -10,8 +10,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/site"
 )
 
@@ -45,7 +45,7 @@ func answering(got *apiv1.AwaitMaintenanceResponse) func(*apiv1.AwaitMaintenance
 }
 
 // shopAt returns a cluster with a project, whose one peer has a feature level. extra names further objects.
-func shopAt(level int, extra string, got **apiv1.ApplyRequest) *fake {
+func shopAt(reported int, extra string, got **apiv1.ApplyRequest) *fake {
 	const objects = "machine/m1 deployment/shop/web job/shop/nightly job/shop/paused site/shop/front site/shop/own site/shop/inner "
 	f := having(taker(got), objects+extra, "")
 	f.confirm = answering(&apiv1.AwaitMaintenanceResponse{})
@@ -61,7 +61,7 @@ func shopAt(level int, extra string, got **apiv1.ApplyRequest) *fake {
 		got, err := get(r)
 		for _, o := range got.GetObjects() {
 			o.Fields = fields[o.GetKey().GetName()]
-			o.Status = api.Fields{"status.version": `"1"`, features.Field: api.Int(int64(level))}
+			o.Status = api.Fields{"status.version": `"1"`, level.Field: api.Int(int64(reported))}
 		}
 		return got, err
 	}
@@ -74,16 +74,16 @@ func TestSwitchesOfAProject(t *testing.T) {
 		level             int
 		extra, line, want string
 	}{
-		{features.Latest(), "", "maintenance shop on", "PATCH site/shop/own [], APPLY " + mode + " [spec.retryAfter]"},
-		{features.Latest(), mode, "maintenance shop off", "PATCH site/shop/own [], DELETE " + mode + " []"},
-		{features.Latest(), mode, "maintenance site/shop/front off", "PATCH site/shop/front [], PATCH " + mode + " [spec.except]"},
-		{features.Floor, "", "maintenance shop on", "PATCH site/shop/front [lifecycle.maintenance.enabled lifecycle.maintenance.retryAfter], " +
+		{level.Latest(), "", "maintenance shop on", "PATCH site/shop/own [], APPLY " + mode + " [spec.retryAfter]"},
+		{level.Latest(), mode, "maintenance shop off", "PATCH site/shop/own [], DELETE " + mode + " []"},
+		{level.Latest(), mode, "maintenance site/shop/front off", "PATCH site/shop/front [], PATCH " + mode + " [spec.except]"},
+		{level.Floor, "", "maintenance shop on", "PATCH site/shop/front [lifecycle.maintenance.enabled lifecycle.maintenance.retryAfter], " +
 			"PATCH site/shop/own [lifecycle.maintenance.enabled lifecycle.maintenance.retryAfter]"},
-		{features.Latest(), "", "stop shop", "PATCH job/shop/nightly [lifecycle.schedulePaused], SWITCH deployment/shop/web []"},
-		{features.Floor, "", "stop shop", "SWITCH deployment/shop/web []"},
-		{features.Latest(), "", "start shop", "PATCH job/shop/paused []"},
-		{features.Latest(), "", "stop job/shop/nightly", "PATCH job/shop/nightly [lifecycle.schedulePaused]"},
-		{features.Latest(), "", "start job/shop/paused", "PATCH job/shop/paused []"},
+		{level.Latest(), "", "stop shop", "PATCH job/shop/nightly [lifecycle.schedulePaused], SWITCH deployment/shop/web []"},
+		{level.Floor, "", "stop shop", "SWITCH deployment/shop/web []"},
+		{level.Latest(), "", "start shop", "PATCH job/shop/paused []"},
+		{level.Latest(), "", "stop job/shop/nightly", "PATCH job/shop/nightly [lifecycle.schedulePaused]"},
+		{level.Latest(), "", "start job/shop/paused", "PATCH job/shop/paused []"},
 	} {
 		var got *apiv1.ApplyRequest
 		shopAt(c.level, c.extra, &got).run(t, strings.Fields(c.line)...).wantOut(t)
@@ -100,7 +100,7 @@ func TestSwitchesOfAProject(t *testing.T) {
 }
 
 func TestMaintenanceSucceedsOnlyWhenItIsInForce(t *testing.T) {
-	f := shopAt(features.Latest(), "", new(*apiv1.ApplyRequest))
+	f := shopAt(level.Latest(), "", new(*apiv1.ApplyRequest))
 	f.confirm = answering(&apiv1.AwaitMaintenanceResponse{Silent: []string{"m3"}})
 	f.run(t, "maintenance", "shop", "on").wantErr(t, exit.OK, "m3 is silent", "deployment/shop/web stay open: 5432, 127.0.0.1:9000")
 

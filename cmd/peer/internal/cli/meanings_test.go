@@ -12,8 +12,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/feature/auth/login"
+	"starling.dev/starling/peer/identity"
 )
 
 func TestAWriteIsRefusedIfItsNameMayMeanSomethingElse(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/feature/auth/login"
+	"starling.dev/starling/peer/identity"
 )
 
 func TestTheRecoveryKeyIsNoInvitation(t *testing.T) {

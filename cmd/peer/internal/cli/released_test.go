@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"starling.dev/starling/cmd/peer/internal/exit"
-	"starling.dev/starling/internal/compat"
+	"starling.dev/starling/test/compat"
 )
 
 func TestReleasedCommandsStay(t *testing.T) {
@@ -22,7 +22,7 @@ func TestReleasedCommandsStay(t *testing.T) {
 	for meaning, code := range exitCodes {
 		facts = append(facts, fmt.Sprintf("exit code %d: %s", code, meaning))
 	}
-	compat.Hold(t, "../../../../internal/compat/testdata", "commands.txt", facts)
+	compat.Hold(t, "../../../../test/compat/testdata", "commands.txt", facts)
 }
 
 // commandFacts describes a command and all below it, also the hidden ones.

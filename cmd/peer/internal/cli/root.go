@@ -6,16 +6,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/cmd/peer/internal/cli/cluster"
-	"starling.dev/starling/cmd/peer/internal/cli/containers"
-	"starling.dev/starling/cmd/peer/internal/cli/dashboard"
-	"starling.dev/starling/cmd/peer/internal/cli/data"
-	"starling.dev/starling/cmd/peer/internal/cli/inspect"
-	"starling.dev/starling/cmd/peer/internal/cli/people"
-	"starling.dev/starling/cmd/peer/internal/cli/specs"
-	"starling.dev/starling/cmd/peer/internal/cli/workloads"
+	"starling.dev/starling/cmd/peer/internal/cluster"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/containers"
+	"starling.dev/starling/cmd/peer/internal/dashboard"
+	"starling.dev/starling/cmd/peer/internal/data"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/inspect"
+	"starling.dev/starling/cmd/peer/internal/people"
+	"starling.dev/starling/cmd/peer/internal/specs"
+	"starling.dev/starling/cmd/peer/internal/workloads"
 )
 
 const rootHelp = `Starling runs containers on a cluster of peers. Every machine runs this program; there is no server and

@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/dev/manual"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/test/manual"
 )
 
 func compileSchema(t *testing.T, text string) *jsonschema.Schema {

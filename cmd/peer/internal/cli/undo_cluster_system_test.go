@@ -20,22 +20,22 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/cmd/peer/internal/cli/local"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/local"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/auth/access"
-	"starling.dev/starling/internal/data/known"
-	"starling.dev/starling/internal/data/project"
-	"starling.dev/starling/internal/dev/bench/rig"
-	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/daemon/placed/known"
+	"starling.dev/starling/daemon/server"
+	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/projects"
+	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/server"
-	"starling.dev/starling/vault"
-	"starling.dev/starling/volumes"
+	"starling.dev/starling/peer/identity"
+	"starling.dev/starling/peer/vault"
+	"starling.dev/starling/test/rig"
 )
 
 // realPeer is a cluster of one machine, with a real core, server, vault, store of volumes and restic. Its containers run no programs.
@@ -115,10 +115,10 @@ func (p *realPeer) values(ctx context.Context, key api.Key) (map[string]string, 
 }
 
 // newImage plays a registry that always has a new image for the deployment db.
-func newImage(_ context.Context, key api.Key) (project.Change, error) {
+func newImage(_ context.Context, key api.Key) (projects.Change, error) {
 	image := api.Fields{"spec.containers.app.image": api.Str("app:" + strings.ToLower(rand.Text()))}
 	db := api.Key{Kind: "Deployment", Namespace: key.Namespace, Name: "db"}
-	return project.Change{Edits: []peer.Edit{{Kind: peer.EditPatch, Key: db, Fields: image}}}, nil
+	return projects.Change{Edits: []peer.Edit{{Kind: peer.EditPatch, Key: db, Fields: image}}}, nil
 }
 
 // runAt runs a command line as the user of a socket, without a terminal.

@@ -16,10 +16,10 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/volumes"
-	"starling.dev/starling/volumes/record"
+	"starling.dev/starling/kinds/volume/record"
 )
 
 var (

@@ -15,9 +15,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/remote"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/internal/auth/login"
-	"starling.dev/starling/remote"
+	"starling.dev/starling/feature/auth/login"
 )
 
 // Connection chooses the peer that commands talk to, and the author of their changes. It holds the global flags.

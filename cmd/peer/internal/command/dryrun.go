@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/data/preflight"
+	"starling.dev/starling/deploy/preflight"
 )
 
 // dryRun is the value of --dry-run. It also takes the words of kubectl.

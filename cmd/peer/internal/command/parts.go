@@ -6,7 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client/workloads"
+	"starling.dev/starling/cmd/peer/internal/command/workloads"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 

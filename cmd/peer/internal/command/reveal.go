@@ -7,7 +7,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/secrets"
+	"starling.dev/starling/cmd/peer/internal/secrets"
 )
 
 // AddRevealFlag gives --reveal to a command that prints differences through [Parts.Plan] or [Parts.RevealHistory].

@@ -11,14 +11,14 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	clientvolumes "starling.dev/starling/client/volumes"
+	clientvolumes "starling.dev/starling/cmd/peer/internal/volumes"
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/base/progress"
-	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/volumes"
 )
 
 // createVolumes writes the record, and gives the missing volumes their home on this machine.

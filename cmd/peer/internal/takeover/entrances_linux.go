@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack"

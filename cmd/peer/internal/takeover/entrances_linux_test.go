@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 )
 
 // inspected returns a container in the network proxy, with the bindings of `docker inspect`.

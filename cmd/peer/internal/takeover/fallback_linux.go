@@ -14,8 +14,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/docker"
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/config"
 )
 

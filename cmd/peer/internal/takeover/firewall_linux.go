@@ -12,9 +12,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/kinds/exemption"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
@@ -28,7 +28,7 @@ func (t *Takeover) keepOpen(ctx context.Context, p *Plan) ([]*apiv1.Edit, error)
 	if err != nil {
 		return nil, err
 	}
-	isOld := func(m *apiv1.Object) bool { return features.Lacks(m.GetStatus(), features.Privacy) && !m.GetDeleting() }
+	isOld := func(m *apiv1.Object) bool { return level.Lacks(m.GetStatus(), level.Privacy) && !m.GetDeleting() }
 	if slices.ContainsFunc(machines.GetObjects(), isOld) {
 		return nil, nil // the end of the upgrade exempts all ports
 	}

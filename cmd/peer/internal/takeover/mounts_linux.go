@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/volumes"
-	"starling.dev/starling/volumes/mirror"
 )
 
 // volumeCopy is a volume that gets data from Docker.

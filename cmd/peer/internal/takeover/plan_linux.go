@@ -15,7 +15,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/service"

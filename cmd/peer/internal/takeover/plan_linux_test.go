@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/lifecycle"

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"

@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/deploy"
 	"starling.dev/starling/kinds/config"

@@ -13,11 +13,11 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/cmd/peer/internal/takeover/docker"
 	"starling.dev/starling/deploy"
-	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/site"
 )

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/lazy"
 )
 
 // IsScreen reports whether the standard output is a terminal.

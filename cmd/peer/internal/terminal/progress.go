@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/progress"
 )
 
 // StartProgress passes all output through a meter, if the standard error output is a terminal. The caller must call stop.

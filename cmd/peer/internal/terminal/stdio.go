@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/progress"
 )
 
 // Interruptible returns the result of a call that may block, or the error of ctx once that ends. The kernel can't

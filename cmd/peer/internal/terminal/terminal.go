@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/progress"
 )
 
 // Terminal reads the standard input, and prints answers and messages.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 )
 
 // The files of the person's terminal, whatever the standard input and output are.

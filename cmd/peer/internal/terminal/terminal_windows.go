@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/wake"
 )
 
 // The files of the person's terminal, whatever the standard input and output are.

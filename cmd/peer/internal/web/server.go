@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/secrets"
+	"starling.dev/starling/cmd/peer/internal/secrets"
 )
 
 // Program is the part of the command line that the dashboard uses.

@@ -1,4 +1,4 @@
-// Opens the dashboard in Chromium. The tests in e2e/dashboard_test.go provide a lab, and these variables:
+// Opens the dashboard in Chromium. The tests in test/e2e/dashboard_test.go provide a lab, and these variables:
 //
 //   DASHBOARD    the link that `peer dashboard` has printed
 //   MACHINE      optionally, the IPv4 address that the names below example.com lead to

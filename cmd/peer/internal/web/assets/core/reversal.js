@@ -20,7 +20,7 @@ function reversedDiff(changes) {
 }
 
 /**
- * Returns the effect of a rollback on one object, if it has any. The exceptions are those of Restore in internal/data/project.
+ * Returns the effect of a rollback on one object, if it has any. The exceptions are those of Restore in feature/projects.
  * @param {Key} key
  * @param {boolean} existed whether the object was there in the restored revision
  * @param {Revision["changes"]} later its changes since, oldest first

@@ -1,0 +1,104 @@
+package network
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/feature/sites"
+	"starling.dev/starling/internal/fanout"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack/service"
+)
+
+// Requests waits for the requests that sites have open at a pod.
+type Requests struct {
+	self      string
+	directory *service.Directory
+	sites     *sites.Process
+	lost      func(crdt.MachineID) bool
+	ask       func(ctx context.Context, machine crdt.MachineID, podID string) error
+
+	mu      sync.Mutex                // guards the fields below; their values are immutable
+	members map[string]crdt.MachineID // by name
+	served  []sites.Pods
+}
+
+func (r *Requests) set(members map[string]crdt.MachineID, served []sites.Pods) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.members, r.served = members, served
+}
+
+// Await returns when the requests that the sites of all machines have open at a pod have ended, or when the context ends. Call it
+// after [Follower.Drain]. It skips machines that don't answer, or that run a release without the call.
+func (r *Requests) Await(ctx context.Context, podID string) {
+	r.mu.Lock()
+	members, served := r.members, r.served
+	r.mu.Unlock()
+
+	// The pod's labels and services may have changed since it got its requests, but its namespace has not.
+	key, _ := r.find(podID)
+	if !slices.ContainsFunc(served, func(p sites.Pods) bool { return p.Service.Namespace == key.Namespace }) {
+		return
+	}
+
+	awaitOthers := fanout.Start(slices.Collect(maps.Keys(members)), fanout.All, func(name string) {
+		if id := members[name]; name != r.self && r.answers(name, id) {
+			r.awaitAt(ctx, name, id, podID)
+		}
+	})
+	_ = r.AwaitHere(ctx, podID) // fails only with the context
+	awaitOthers()
+}
+
+// AwaitHere is like Await, for the sites of this machine. It returns the context's error if that ends first.
+func (r *Requests) AwaitHere(ctx context.Context, podID string) error {
+	_, addresses := r.find(podID)
+	if len(addresses) == 0 {
+		return nil
+	}
+	return r.sites.AwaitRequests(ctx, addresses)
+}
+
+// AwaitAllHere is like AwaitHere, for all pods.
+func (r *Requests) AwaitAllHere(ctx context.Context) error {
+	var keys []api.Key
+	for _, p := range r.directory.Pods() {
+		keys = append(keys, p.Key)
+	}
+	return r.sites.AwaitRequests(ctx, addressesOf(r.directory, keys))
+}
+
+// awaitAt waits for another machine for as long as that answers.
+func (r *Requests) awaitAt(ctx context.Context, name string, id crdt.MachineID, podID string) {
+	ctx, cancel := context.WithCancel(ctx)
+	var call sync.WaitGroup
+	call.Go(func() {
+		defer cancel()
+		_ = r.ask(ctx, id, podID) // no failure may hold up the stop
+	})
+
+	for wake.After(ctx, watchEvery) && r.answers(name, id) {
+	}
+	cancel()
+	call.Wait()
+}
+
+func (r *Requests) answers(name string, id crdt.MachineID) bool {
+	m, known := r.directory.Machine(name)
+	return known && !m.Silent && !r.lost(id)
+}
+
+// find returns the key and the addresses of a pod, or zero values.
+func (r *Requests) find(podID string) (api.Key, []netip.Addr) {
+	found := r.directory.PodsIf(func(p service.Pod) bool { return p.ID == podID })
+	if len(found) == 0 {
+		return api.Key{}, nil
+	}
+	return found[0].Key, addressesOf(r.directory, []api.Key{found[0].Key})
+}

@@ -1,0 +1,68 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc/wire"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/server/present"
+	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/projects/rollback"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/admit"
+	"starling.dev/starling/peer/sources"
+)
+
+// Plan returns what a change set would do. It writes nothing.
+func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) {
+	who, fault := w.Authors.Of(ctx, set.Author)
+	if fault != nil {
+		return nil, wire.Error(fault)
+	}
+	set, notes, err := w.settleRemovals(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	set, confined, err := w.confine(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	prepared, err := w.prepare(ctx, set.Edits, admit.Plan, false)
+	if err != nil {
+		return nil, wire.Error(err)
+	}
+	out, edits := &apiv1.PlanResponse{TakesSnapshots: true}, prepared.Edits
+	var plans []peer.ObjectPlan
+	var wanted rollback.Plan
+	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
+		if fault = cmp.Or(w.Privileges.MayWeaken(access.CallerOf(ctx), c, edits), set.checkPasswords(c, edits)); fault != nil {
+			return fault
+		}
+		plans, fault = c.Plan(who, edits)
+		notes = append(notes, set.destruction().Losses(c, edits)...)
+		for _, p := range plans {
+			out.Objects = append(out.Objects, present.Plan(c, p))
+		}
+		out.View, wanted = sources.View(c), set.Snapshots.plan(c, plans)
+		w.suggest(access.CallerOf(ctx), c, plans, wanted, out)
+		return cmp.Or(fault, w.mayMark(access.CallerOf(ctx), c, who, wanted, edits))
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, p := range out.Objects {
+		p.Concerns = append(p.Concerns, w.DescribeMoves(ctx, plans[i].Moves)...)
+	}
+	warnings, _ := w.Warnings(ctx, edits, func(look func(*peer.Core) bool) error { // the plan is of use without them
+		return w.Read(ctx, func(c *peer.Core) *api.Error {
+			look(c)
+			return nil
+		})
+	})
+	out.Warnings = slices.Concat(notes, confined.Notes, warnings, prepared.Notes, wanted.Warnings)
+	out.Snapshots = w.Snapshots.Estimate(ctx, wanted)
+	return out, nil
+}

@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+
+	"connectrpc.com/connect"
+
+	"starling.dev/starling/api/rpc/wire"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/server/oneoff"
+	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/peer/audit"
+)
+
+// RunOneOff runs a command in a pod of its own, which is like those of an app.
+func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error {
+	first, err := stream.Receive()
+	if err != nil {
+		return err
+	}
+	start := first.GetStart()
+	author, fault := s.authors.Of(ctx, start.GetAuthor())
+	if fault != nil {
+		return wire.Error(fault)
+	}
+
+	app := wire.KeyOf(start.GetKey())
+	pod, err := s.oneOffs.Plan(ctx, oneoff.Request{App: app, Container: start.GetContainer(), Volumes: start.GetVolumes()})
+	if err != nil {
+		return err
+	}
+	if err := s.trail.Before(ctx, audit.Of("run", app, describeOneOff(start, pod))); err != nil {
+		return wire.Error(err)
+	}
+
+	return s.oneOffs.Hold(ctx, author, pod, func() error {
+		place, err := s.locate(ctx, pod.Key, pod.Container)
+		if err != nil {
+			return err
+		}
+		start.Key, start.Container = wire.KeyTo(pod.Key), pod.Container
+		if err := stream.Send(&apiv1.ExecOutput{Pod: start.GetKey(), Unmounted: pod.Unmounted}); err != nil {
+			return err
+		}
+		return s.execAt(ctx, place, start, stream)
+	})
+}
+
+// describeOneOff returns the detail of a command's record in the audit trail.
+func describeOneOff(start *apiv1.ExecStart, pod oneoff.Pod) string {
+	detail := trail.ProgramOf(start.GetArgs()) + " in container " + pod.Container + " of " + pod.Key.String()
+	if start.GetVolumes() {
+		detail += ", with volumes"
+	}
+	return detail
+}
+
+// SweepOneOffs deletes the pods of one-off commands that have lost their connections, until the context ends.
+func SweepOneOffs(ctx context.Context, s *Server) error {
+	return s.oneOffs.Run(ctx, s.cfg.Driver.Turned)
+}

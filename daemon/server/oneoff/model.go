@@ -1,0 +1,98 @@
+package oneoff
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/feature/diagnose"
+	"starling.dev/starling/feature/logs"
+	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/pod/podset"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+)
+
+// model is the origin of a one-off pod.
+type model struct {
+	pod.OneOff
+	// source is the object that has the spec, and so decides about the caller's rights.
+	source api.Key
+}
+
+// modelOf returns the model for an app. A deployment's is its newest pod that serves, so that a rejected revision is none. Without one,
+// it is the deployment's newest spec. container may be empty if there is only one without a role.
+func modelOf(c *peer.Core, app api.Key, container string) (m model, fault *api.Error) {
+	seen, ok := c.See(app)
+	if !ok || seen.Object.Deleted {
+		return m, diagnose.NoSuch(c, app)
+	}
+
+	o, cluster := seen.Object, c.Cluster(nil)
+	var pods []*lifecycle.Object
+	switch table := seen.Kind.Table; {
+	case table.HasContainers:
+		m, pods = like(o), []*lifecycle.Object{o}
+	case table.Custom || table.Children == "":
+		return m, api.Errorf(api.Invalid, "%s has no containers; name a deployment, a job or a pod", app)
+	case table.RunsToEnd:
+		m = planned(o, job.PodSpec(o, cluster))
+	default:
+		pods = newestFirst(cluster.Children(o, table.Parent))
+		m = planned(o, seen.Kind.Rollout.Child(o, cluster))
+		if i := slices.IndexFunc(pods, func(p *lifecycle.Object) bool { return isServing(c, p.Key) }); i >= 0 {
+			m, pods = like(pods[i]), pods[i:i+1]
+		}
+	}
+
+	m.Container = cmp.Or(container, logs.MainContainer(m.Spec))
+	if have := m.Spec.Keys("spec.containers"); !slices.Contains(have, m.Container) {
+		return m, api.Errorf(api.NotFound, "name a container of %s with -c: %s", app, strings.Join(have, ", "))
+	}
+	if len(pods) > 0 {
+		m.follow(pods[0])
+	}
+	return m, nil
+}
+
+func like(p *lifecycle.Object) model {
+	return model{pod.OneOff{Model: p.Key, Spec: p.Fields.Clone()}, p.Key}
+}
+
+// planned returns the model for the first pod that a parent would create with a spec.
+func planned(parent *lifecycle.Object, spec api.Fields) model {
+	spec["spec.parent.id"] = api.Str(parent.ID)
+	return model{pod.OneOff{Model: podset.Key(parent.Key, parent.ID, "0"), Spec: spec}, parent.Key}
+}
+
+// newestFirst returns the pods that are not being deleted, by falling revision and then by key.
+func newestFirst(children []lifecycle.ChildState) (pods []*lifecycle.Object) {
+	for _, child := range children {
+		if !child.Object.Deleted {
+			pods = append(pods, child.Object)
+		}
+	}
+
+	const revision = "spec.parent.revision"
+	slices.SortFunc(pods, func(a, b *lifecycle.Object) int {
+		return cmp.Or(cmp.Compare(b.Fields.Int(revision), a.Fields.Int(revision)), a.Key.Compare(b.Key))
+	})
+	return pods
+}
+
+func isServing(c *peer.Core, key api.Key) bool {
+	seen, ok := c.See(key)
+	return ok && pod.Serving(seen.Object, seen.Kind.Graph)
+}
+
+// follow gives the model the machine of a pod, and its digest.
+func (m *model) follow(p *lifecycle.Object) {
+	m.Machine = machineOf(p)
+	pod.PinImage(m.Spec, m.Container, p)
+}
+
+func machineOf(p *lifecycle.Object) string {
+	return p.Select("status.machine").String("status.machine")
+}

@@ -1,0 +1,18 @@
+package server
+
+import (
+	"context"
+
+	"starling.dev/starling/api/rpc/wire"
+	apiv1 "starling.dev/starling/api/v1"
+)
+
+// AwaitRequests returns when the requests that this machine's sites have open at a pod have ended.
+func (s *Server) AwaitRequests(ctx context.Context, req *apiv1.AwaitRequestsRequest) (*apiv1.AwaitRequestsResponse, error) {
+	if s.cfg.AwaitRequests != nil {
+		if err := s.cfg.AwaitRequests(ctx, req.GetPodId()); err != nil {
+			return nil, wire.Error(err)
+		}
+	}
+	return &apiv1.AwaitRequestsResponse{}, nil
+}

@@ -1,0 +1,146 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"connectrpc.com/connect"
+
+	"starling.dev/starling/api/rpc/wire"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/feature/projects/rollback"
+	"starling.dev/starling/feature/projects/snapshots"
+	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/feature/volumes/backups"
+	"starling.dev/starling/kinds/volume/record"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/audit"
+	"starling.dev/starling/peer/sources"
+)
+
+// Volumes lists the data on the disks of all reachable machines.
+func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error) {
+	out := &apiv1.VolumesResponse{}
+	self, others, err := s.around(ctx, &out.View)
+	if err != nil {
+		return nil, err
+	}
+	var points []rollback.Point
+	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { points = rollback.Points(c) }); err != nil {
+		return nil, wire.Error(err)
+	}
+	for _, i := range s.cfg.Volumes.List(ctx) {
+		out.Data = append(out.Data, &apiv1.VolumeData{
+			Key: wire.KeyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation,
+			TimeMs: max(i.Time.UnixMilli(), 0), Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
+			Before: snapshots.ChangeSetAfter(points, self, i),
+		})
+	}
+	others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
+		theirs, err := c.Volumes(ctx, req)
+		return func() { out.Data = append(out.Data, theirs.GetData()...) }, err
+	})()
+	if out.Data, err = sources.WithoutFalseClaims(ctx, s.read, s.doubts, out.Data, isHome); err != nil {
+		return nil, err
+	}
+	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { sources.AddSync(c, out.Data) }); err != nil {
+		return nil, wire.Error(err)
+	}
+	slices.SortStableFunc(out.Data, func(a, b *apiv1.VolumeData) int {
+		return cmp.Or(wire.KeyOf(a.GetKey()).Compare(wire.KeyOf(b.GetKey())), cmp.Compare(a.GetMachine(), b.GetMachine()))
+	})
+	return out, nil
+}
+
+// SendVolume receives a round from the home of a volume.
+func (s *Server) SendVolume(ctx context.Context, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk]) error {
+	id, err := callerID(ctx)
+	if err != nil {
+		return wire.Error(err)
+	}
+	return wire.Error(s.cfg.Volumes.Serve(ctx, id, stream, abortOf(ctx)))
+}
+
+// ImportVolume makes an unused volume of this machine equal to a directory of the caller.
+func (s *Server) ImportVolume(ctx context.Context, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk]) error {
+	audited := func(i volumes.Import) error { return s.trail.Before(ctx, audit.Of("volume import", i.Volume, i.Path)) }
+	return wire.Error(s.cfg.Volumes.ServeImport(ctx, stream, abortOf(ctx), audited))
+}
+
+// Backups lists the backups of a volume, and verifies or fetches them on request.
+func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1.BackupsResponse, error) {
+	if err := s.checkReach(ctx, req.GetKey(), req.GetInto()); err != nil {
+		return nil, err
+	}
+	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
+		return nil, err
+	} else if other != nil {
+		out, err := other.Backups(ctx, req)
+		return out, wire.Error(err)
+	}
+	out, err := backups.Answer(ctx, s.cfg.Volumes, wire.KeyOf(req.GetKey()), wire.KeyOf(req.GetInto()), req)
+	return out, wire.Error(err)
+}
+
+// DiscardData deletes a snapshot, or data that was set aside. A manager that passes the call on has applied the rule for destruction.
+func (s *Server) DiscardData(ctx context.Context, req *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
+	if err := s.checkReach(ctx, req.GetKey()); err != nil {
+		return nil, err
+	}
+	if !s.forMachines {
+		if err := s.changes.MayDiscard(ctx, req); err != nil {
+			return nil, err
+		}
+	}
+
+	action := "volume discard"
+	if req.GetNow() {
+		action += " --now"
+	}
+	if err := s.trail.Before(ctx, audit.Of(action, wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
+		return nil, wire.Error(err)
+	}
+	return s.discardData(ctx, req)
+}
+
+// discardData deletes data on any machine. It neither checks the caller's rights, nor writes the audit trail.
+func (s *Server) discardData(ctx context.Context, req *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
+	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
+		return nil, err
+	} else if other != nil {
+		out, err := other.DiscardData(ctx, req)
+		return out, wire.Error(err)
+	}
+
+	remove := s.cfg.Volumes.Discard
+	if req.GetNow() {
+		remove = s.cfg.Volumes.Erase
+	}
+	return &apiv1.DiscardDataResponse{}, wire.Error(remove(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
+}
+
+// DuplicateData copies data that no pod writes to, for another volume.
+func (s *Server) DuplicateData(ctx context.Context, req *apiv1.DuplicateDataRequest) (*apiv1.DuplicateDataResponse, error) {
+	key := wire.KeyOf(req.GetKey())
+	into := key
+	into.Name = req.GetInto()
+	if err := s.checkReach(ctx, req.GetKey(), wire.KeyTo(into)); err != nil {
+		return nil, err
+	}
+	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
+		return nil, err
+	} else if other != nil {
+		out, err := other.DuplicateData(ctx, req)
+		return out, wire.Error(err)
+	}
+
+	name, err := volumes.Duplicate(ctx, s.cfg.Volumes, key, req.GetName(), into)
+	return &apiv1.DuplicateDataResponse{Name: name}, wire.Error(err)
+}
+
+// isHome reports whether data is a volume's current one, or is being sent as such.
+func isHome(d *apiv1.VolumeData) bool {
+	return d.GetRole() == string(record.Home) || d.GetSendingTo() != ""
+}

@@ -1,0 +1,207 @@
+package oci
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"starling.dev/starling/internal/printable"
+)
+
+// LogOptions selects the lines of a log. The zero value selects all stored lines of all
+// runs.
+type LogOptions struct {
+	// Follow continues with new lines, including those of later runs, until ctx ends or the
+	// pod is removed. Without it, the log ends at the line that was last when reading began.
+	Follow bool
+	// Previous selects only the run before the latest.
+	Previous bool
+	// Tail selects only the last lines, at most this many. 0 selects all.
+	Tail int
+	// Since selects only lines at or after this time.
+	Since time.Time
+	// Until selects only lines before this time, unless it is zero. Tail counts these.
+	Until time.Time
+	// Grep selects only the lines that it matches, with or without their escape sequences and a final \r. Tail counts these.
+	Grep *regexp.Regexp
+	// Mask returns the text that replaces that of a line, before Grep sees it. Optional.
+	Mask func(LogLine) string
+}
+
+// ErrNoLog means that the container has not run on this machine since its pod was last stopped.
+var ErrNoLog = errors.New("there is no log")
+
+// Logs calls each for every line of a container's log, in order. If each returns an error,
+// Logs stops and returns it.
+func (r *Runtime) Logs(ctx context.Context, podID, container string, o LogOptions, each func(LogLine) error) error {
+	if !namePattern.MatchString(podID) || !namePattern.MatchString(container) {
+		return fmt.Errorf("read the log of container %q of pod %q: %w", container, podID, ErrNoLog)
+	}
+	dir := r.logDir(podID, container)
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the log of container %s of pod %s: %w on this machine", container, podID, ErrNoLog)
+	}
+	if o.Follow && !o.Previous {
+		return followLog(ctx, dir, o, each)
+	}
+	list, err := segments(dir)
+	if err != nil {
+		return err
+	}
+	if o.Previous {
+		list = previousRun(list)
+	}
+	_, err = readSegments(ctx, dir, list, o, each)
+	return err
+}
+
+// previousRun returns the segments of the run before the latest.
+func previousRun(list []segment) []segment {
+	if len(list) == 0 {
+		return nil
+	}
+	latest, previous := list[len(list)-1].Run, uint64(0)
+	for _, s := range list {
+		if s.Run < latest {
+			previous = s.Run
+		}
+	}
+	return slices.DeleteFunc(list, func(s segment) bool { return s.Run != previous })
+}
+
+// cursor is a position in a log. Everything before it has been read.
+type cursor struct {
+	at     segment
+	offset int64
+	// ended means that the run's closing line has been read.
+	ended bool
+	// joiner has the lines that continue after this position.
+	joiner *lineJoiner
+}
+
+// readSegments reads whole segments and returns the position after them. It skips a segment
+// that was removed meanwhile. Unless the log is followed, a segment ends at its listed size.
+func readSegments(ctx context.Context, dir string, list []segment, o LogOptions, each func(LogLine) error) (cursor, error) {
+	take := each
+	var last []LogLine
+	if o.Tail > 0 {
+		take = func(l LogLine) error {
+			if len(last) == o.Tail {
+				last = last[1:]
+			}
+			last = append(last, l)
+			return nil
+		}
+	}
+	take = matching(ctx, o, take)
+	follows := o.Follow && !o.Previous
+	at := cursor{joiner: &lineJoiner{}}
+	for _, s := range list {
+		if err := ctx.Err(); err != nil {
+			return at, err
+		}
+
+		end := s.Size
+		if follows {
+			end = endOfFile
+		}
+		at = cursor{at: s, joiner: at.joiner}
+		if err := at.read(dir, end, o.Since, take); err != nil {
+			return at, err
+		}
+	}
+	if !follows {
+		if err := at.joiner.flush(take); err != nil {
+			return at, err
+		}
+	}
+	for _, l := range last {
+		if err := each(l); err != nil {
+			return at, err
+		}
+	}
+	return at, nil
+}
+
+// matching passes on the masked lines that Until and Grep select.
+func matching(ctx context.Context, o LogOptions, each func(LogLine) error) func(LogLine) error {
+	return func(l LogLine) error {
+		if o.Mask != nil {
+			l.Text = o.Mask(l)
+		}
+
+		isLate := !o.Until.IsZero() && !l.At.Before(o.Until)
+		if isLate || (o.Grep != nil && !printable.Matches(o.Grep, l.Text)) {
+			return ctx.Err()
+		}
+		return each(l)
+	}
+}
+
+// endOfFile is an offset beyond every segment, however it grows.
+const endOfFile = math.MaxInt64
+
+// read continues from the cursor to the offset end of its segment. It leaves an incomplete
+// line for the next call, and skips a line that it can't parse.
+func (c *cursor) read(dir string, end int64, since time.Time, each func(LogLine) error) error {
+	file, err := os.Open(filepath.Join(dir, c.at.name()))
+	if errors.Is(err, fs.ErrNotExist) {
+		if !c.ended {
+			c.joiner.skip()
+		}
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read a log segment: %w", err)
+	}
+	defer file.Close()
+	if _, err := file.Seek(c.offset, io.SeekStart); err != nil {
+		return fmt.Errorf("read a log segment: %w", err)
+	}
+	lines := bufio.NewReaderSize(io.LimitReader(file, end-c.offset), 64<<10)
+	for {
+		line, err := lines.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("read a log segment: %w", err)
+		}
+		c.offset += int64(len(line))
+		parsed, ended, err := parseLogLine(bytes.TrimSuffix(line, []byte("\n")))
+		c.ended = c.ended || ended
+		if err != nil || ended || parsed.At.Before(since) {
+			continue
+		}
+		parsed.Run = c.at.Run
+		if err := c.joiner.add(parsed, each); err != nil {
+			return err
+		}
+	}
+}
+
+// tailRun returns the text of a run's last lines, at most count. It cuts long ones.
+func tailRun(dir string, run uint64, count int) ([]string, error) {
+	list, err := segments(dir)
+	if err != nil {
+		return nil, err
+	}
+	list = slices.DeleteFunc(list, func(s segment) bool { return s.Run != run })
+	list = list[max(0, len(list)-2):]
+	var lines []string
+	_, err = readSegments(context.Background(), dir, list, LogOptions{Tail: count}, func(l LogLine) error {
+		lines = append(lines, l.Text[:min(len(l.Text), maxLogLine)])
+		return nil
+	})
+	return lines, err
+}

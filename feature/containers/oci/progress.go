@@ -1,0 +1,31 @@
+package oci
+
+import (
+	"context"
+	"time"
+
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/lifecycle"
+)
+
+// waitReport is how often a wait reports progress. It must be well below the timeout of the caller's step.
+const waitReport = 10 * time.Second
+
+// countAsProgress keeps the step with this context from timing out, until end is called.
+func countAsProgress(ctx context.Context) (end func()) {
+	waiting, end := context.WithCancel(ctx)
+	go func() {
+		for wake.After(waiting, waitReport) {
+			lifecycle.Progressed(ctx)
+		}
+	}()
+	return end
+}
+
+// countGraceAsProgress is like countAsProgress for a stop, which may wait one grace for open requests and one for the exit.
+// A stop that takes longer hangs, and its step times out.
+func countGraceAsProgress(ctx context.Context, grace time.Duration) (end func()) {
+	ctx, end = context.WithTimeout(ctx, 2*grace)
+	countAsProgress(ctx)
+	return end
+}

@@ -1,0 +1,13 @@
+package deadlines
+
+import (
+	"testing"
+
+	"starling.dev/starling/feature/diagnose/rules/rulestest"
+)
+
+func TestRules(t *testing.T) {
+	rulestest.Run(t, AsideRules)
+	rulestest.Run(t, CopyRules)
+	rulestest.Run(t, TokenRules)
+}

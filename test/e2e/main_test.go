@@ -1,0 +1,212 @@
+//go:build system
+
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/feature/containers/testimage"
+	"starling.dev/starling/sim/lab"
+)
+
+// labName is the name of the lab. For two runs at once, set STARLING_E2E to another name.
+var labName = cmp.Or(os.Getenv("STARLING_E2E"), "e2e")
+
+const (
+	machines = 3
+	// helloImage and helloAgain are two names for the same program. Tests change a pod's image from the first
+	// to the second.
+	helloImage = "localhost/hello:1"
+	helloAgain = "localhost/hello:2"
+	// bothImages names the archive that has the two.
+	bothImages = "both"
+)
+
+// labMemory is the memory that the machines offer. Only m3 has room for a pod of 700Mi.
+const labMemory = "512Mi,512Mi,1Gi"
+
+// cluster is the lab of one test.
+type cluster struct {
+	dir  string // directory of the built files
+	peer string // path of the program
+	name string // of the lab
+	lab  *lab.Lab
+}
+
+// built has the program and the images, and no lab. TestMain sets it. Tests share nothing else.
+var built *cluster
+
+func TestMain(m *testing.M) { os.Exit(runAll(m)) }
+
+func runAll(m *testing.M) int {
+	if os.Geteuid() != 0 {
+		return failed(errors.New("a lab makes network namespaces and runs containers: run this as root"))
+	}
+	dir, err := os.MkdirTemp("", "starling-e2e-")
+	if err != nil {
+		return failed(err)
+	}
+	defer os.RemoveAll(dir)
+	if err := os.Chmod(dir, 0o755); err != nil { // one test runs the program as nobody
+		return failed(err)
+	}
+	unlock, err := lock(labName)
+	if err != nil {
+		return failed(err)
+	}
+	defer unlock()
+	built = &cluster{dir: dir, peer: filepath.Join(dir, "peer")}
+	if err := built.build(context.Background()); err != nil {
+		return failed(err)
+	}
+	return m.Run()
+}
+
+// printLogs prints the end of the peers' logs after a failure.
+func (c *cluster) printLogs() {
+	for n := 1; n <= guestNumber; n++ {
+		raw, err := os.ReadFile(c.lab.Log(n))
+		if err != nil {
+			continue // a test prints the log of its guest
+		}
+		lines := strings.Split(strings.TrimSpace(string(raw)), "\n")
+		fmt.Fprintf(os.Stderr, "log of %s:\n%s\n", lab.Name(n), strings.Join(lines[max(0, len(lines)-25):], "\n"))
+	}
+}
+
+// lock waits until no other run of these tests holds the named lock.
+func lock(name string) (unlock func() error, err error) {
+	f, err := os.OpenFile(filepath.Join(os.TempDir(), "starling-"+name+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("wait for another run of these tests: %w", err), f.Close())
+	}
+	return f.Close, nil
+}
+
+func failed(err error) int {
+	fmt.Fprintln(os.Stderr, "e2e:", err)
+	return 1
+}
+
+// build compiles the program and builds the images that the pods run.
+func (c *cluster) build(ctx context.Context) error {
+	hello := filepath.Join(c.dir, "hello")
+	if err := compile(ctx, c.peer, "dev"); err != nil {
+		return err
+	}
+	if err := testimage.Compile(ctx, "../..", "./examples/hello", hello); err != nil {
+		return err
+	}
+	image, err := testimage.Image(testimage.Options{Binary: hello})
+	if err != nil {
+		return err
+	}
+	first, second := name.MustParseReference(helloImage), name.MustParseReference(helloAgain)
+	return errors.Join(
+		tarball.WriteToFile(c.archive(helloImage), first, image),
+		tarball.WriteToFile(c.archive(helloAgain), second, image),
+		tarball.MultiRefWriteToFile(c.archive(bothImages), map[name.Reference]v1.Image{first: image, second: image}),
+	)
+}
+
+// compile builds the program with a version.
+func compile(ctx context.Context, file, version string) error {
+	flags := "-s -w -X main.version=" + version
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", file, "../../cmd/peer")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if printed, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build the program: %w\n%s", err, printed)
+	}
+	return nil
+}
+
+// newLab returns an empty lab, and its directory. Its machines run the given program once it is up. When the test ends, the lab is
+// searched for the test's secrets, and removed.
+func newLab(t testing.TB, program string, nodes int) (c *cluster, dir string) {
+	t.Helper()
+	check(t, built.command(t.Context(), "lab", "down", "--name", labName))
+	l, err := lab.Open(lab.Config{Name: labName, Nodes: nodes, Program: program})
+	check(t, err)
+
+	c = &cluster{dir: built.dir, peer: built.peer, name: labName, lab: l}
+	t.Cleanup(func() { c.end(t) })
+	return c, filepath.Join(lab.DataDir, labName)
+}
+
+// end searches the lab for the test's secrets, and removes it.
+func (c *cluster) end(t testing.TB) {
+	c.hides(t, allSecrets()...)
+	secrets.Clear()
+	if t.Failed() {
+		c.printLogs()
+	}
+	check(t, c.lab.Down(context.Background()))
+}
+
+// reopen reads the file of a lab that newLab has returned, after something else has written it.
+func (c *cluster) reopen(t testing.TB) {
+	l, err := lab.Open(lab.Config{Name: labName, Program: c.peer})
+	if err != nil {
+		t.Fatal(err)
+	}
+	*c.lab = *l
+}
+
+// boot starts a lab that newLab has returned, and loads the tests' image.
+func (c *cluster) boot(t testing.TB) {
+	t.Helper()
+	if err := c.lab.Up(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.must(t, 1, "image", "load", "-f", c.archive(helloImage))
+}
+
+func (c *cluster) archive(ref string) string {
+	return filepath.Join(c.dir, filepath.Base(ref)+".tar")
+}
+
+// command runs a command of the program. The error includes its output.
+func (c *cluster) command(ctx context.Context, args ...string) error {
+	printed, err := exec.CommandContext(ctx, c.peer, args...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("run peer %q: %w\n%s", args, err, printed)
+	}
+	return nil
+}
+
+// need starts the usual lab for a test: three voters that have the tests' images.
+func need(t testing.TB) *cluster {
+	t.Helper()
+	c, _ := newLab(t, built.peer, machines)
+	c.laboratory(t, "up", "--nodes", fmt.Sprint(machines), "--cpu", "2", "--memory", labMemory)
+	c.reopen(t)
+	for n := 1; n <= machines; n++ {
+		c.must(t, n, "image", "load", "-f", c.archive(bothImages))
+	}
+	c.awaitVoters(t)
+	return c
+}
+
+// takeCores begins a test whose load fills the cores. Such tests take turns, even in different lanes.
+func takeCores(t *testing.T) {
+	t.Helper()
+	unlock, err := lock("cores")
+	check(t, err)
+	t.Cleanup(func() { check(t, unlock()) })
+}
