@@ -33,7 +33,7 @@ type Field struct {
 	// Computed describes, for people, a default that depends on other fields. [Table.Complete]
 	// computes it.
 	Computed string
-	// Since is the feature level that added the field to a released kind, or 0. See package features.
+	// Since is the feature level that added the field to a released kind, or 0. See package kinds/level.
 	Since int
 	// Doc is one or two sentences for `peer explain` and the reference.
 	Doc string

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/kinds"
@@ -30,10 +30,10 @@ func (c *Client) Catalog(ctx context.Context) (*api.Catalog, error) {
 }
 
 // KeyTo converts a key to its wire format.
-func KeyTo(k api.Key) *apiv1.Key { return wire.KeyTo(k) }
+func KeyTo(k api.Key) *apiv1.Key { return rpc.KeyTo(k) }
 
 // KeyOf converts a key from its wire format.
-func KeyOf(k *apiv1.Key) api.Key { return wire.KeyOf(k) }
+func KeyOf(k *apiv1.Key) api.Key { return rpc.KeyOf(k) }
 
 // PodsOf returns the pods of an object.
 func PodsOf(ctx context.Context, peer apiv1connect.StarlingClient, parent *apiv1.Key) ([]*apiv1.Object, error) {

@@ -8,21 +8,18 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/home"
-	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/daemon/mesh"
 	"starling.dev/starling/daemon/network"
 	"starling.dev/starling/daemon/network/podnet"
-	"starling.dev/starling/daemon/network/podnet/tunnels"
 	"starling.dev/starling/daemon/network/portrelay"
 	"starling.dev/starling/daemon/placed"
-	"starling.dev/starling/daemon/placed/secrets"
 	"starling.dev/starling/daemon/server"
 	"starling.dev/starling/feature/alerts"
 	"starling.dev/starling/feature/auth/podsocket"
 	"starling.dev/starling/feature/containers/datadir"
 	"starling.dev/starling/feature/containers/images"
-	"starling.dev/starling/feature/containers/images/pressure"
-	"starling.dev/starling/feature/containers/kernel/apparmor"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/containers/probes"
 	"starling.dev/starling/feature/containers/sleep"
@@ -36,7 +33,7 @@ import (
 	"starling.dev/starling/feature/upgrade"
 	"starling.dev/starling/feature/upgrade/exemptions"
 	"starling.dev/starling/feature/volumes"
-	"starling.dev/starling/feature/volumes/drbd/syncports"
+	"starling.dev/starling/feature/volumes/drbd"
 	"starling.dev/starling/feature/volumes/shares"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/dns/standby"
@@ -60,14 +57,14 @@ type Daemon struct {
 	logs       *podlogs.Store
 	shipper    *shipping.Shipper
 	podSockets *podsocket.Sockets
-	apparmor   *apparmor.Loader
+	apparmor   *kernel.AppArmorLoader
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
 	leases     *oci.Leases
 	data       *datadir.Watched
 	shares     *shares.Mounter
-	facts      *inventory.Facts
-	floor      *inventory.Floor
-	syncPorts  *syncports.Table
+	facts      *machine.Facts
+	floor      *machine.Floor
+	syncPorts  *drbd.PortTable
 	programs   *server.Programs
 	// scanned says whether the startup scan has finished in this process.
 	scanned    atomic.Bool
@@ -77,7 +74,7 @@ type Daemon struct {
 	syncStore  *volumes.SyncStore
 	vault      *vault.Follower
 	upgrader   *upgrade.Upgrader
-	pressure   *pressure.Monitor
+	pressure   *images.Monitor
 	prober     *probes.Prober
 	sleeper    *sleep.Sleeper
 	relays     *portrelay.Relays
@@ -93,13 +90,13 @@ type Daemon struct {
 	// is complete, because nothing calls them before Run. See [Daemon.connect] and [Daemon.buildHost].
 	host          machineHost
 	mesh          mesh.Mesh
-	tunnelPaths   tunnels.Paths
+	tunnelPaths   podnet.TunnelPaths
 	nat64         podnet.NAT64
-	inventory     inventory.Watcher
+	inventory     machine.Watcher
 	pods          placed.Pods
 	placedVolumes placed.Volumes
 	puller        images.Puller
-	secrets       secrets.Reader
+	secrets       placed.SecretReader
 	credentials   mask.Source
 }
 
@@ -184,21 +181,21 @@ func (d *Daemon) connect(context.Context) error {
 	d.placedVolumes.Core = d.core
 	d.syncStore = newSyncStore(d)
 	d.puller.Core = d.core
-	d.secrets = secrets.Reader{Vault: d.vault, Transport: d.mesh.Transport, Membership: d.mesh.Membership}
+	d.secrets = placed.SecretReader{Vault: d.vault, Transport: d.mesh.Transport, Membership: d.mesh.Membership}
 	d.credentials.Core, d.credentials.Value = d.core, d.secrets.Stored
-	d.tunnelPaths = tunnels.Paths{
+	d.tunnelPaths = podnet.TunnelPaths{
 		Device: d.tunnels, Cluster: d.facts.Cluster, Links: d.mesh.Paths(), Trust: d.verifier.Snapshot,
 		Members: d.mesh.Membership.Members, Ping: d.mesh.Transport.Ping,
 	}
-	d.floor = inventory.NewFloor(d.core)
+	d.floor = machine.NewFloor(d.core)
 	d.facts.CheckFloor = d.floor.Check
 	d.facts.Entrance = d.entrance
-	d.inventory = inventory.Watcher{
+	d.inventory = machine.Watcher{
 		Advertise: d.cfg.Advertise, Self: d.home.SelfKey, Facts: d.facts, Core: d.core, Network: d.network,
 		Membership: d.mesh.Membership, Log: d.cfg.Logger,
 	}
 
-	d.pressure = pressure.NewMonitor(pressure.Config{
+	d.pressure = images.NewMonitor(images.MonitorConfig{
 		Data: d.cfg.Data, Core: d.core, Runtime: d.runtime, Images: d.runtime.Images(),
 		Self: d.home.SelfKey, Pod: d.pods.ByID, Volumes: d.volumes.Dirs, Reclaim: d.logs.Expire, Log: d.cfg.Logger,
 	})

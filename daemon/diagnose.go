@@ -7,17 +7,17 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/daemon/machine/withdrawal"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/daemon/network"
 	"starling.dev/starling/daemon/server"
 	"starling.dev/starling/feature/alerts"
-	"starling.dev/starling/feature/containers/images/pressure"
+	"starling.dev/starling/feature/containers/images"
 	"starling.dev/starling/feature/containers/sleep"
 	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/diagnose/facts"
 	"starling.dev/starling/feature/diagnose/observe"
 	"starling.dev/starling/feature/telemetry/history"
-	"starling.dev/starling/kinds/machine"
+	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
@@ -26,7 +26,7 @@ import (
 // Examine reports problems on this machine that would keep a peer from working. It is used when no peer runs.
 func Examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
 	data := facts.DataDir{Path: DefaultData, Cloned: CheckClone(Config{})}
-	if room, err := pressure.RoomIn(filepath.Dir(DefaultData)); err == nil {
+	if room, err := images.RoomIn(filepath.Dir(DefaultData)); err == nil {
 		data.Lacks = room.Lacks(false)
 	}
 	return facts.Examine(ctx, data)
@@ -56,7 +56,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		Links: &facts.Links{
 			Self: d.home.ID(), GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Trust: d.verifier.Snapshot,
 			Transport: d.mesh.Transport, Paths: d.mesh.Paths(), Membership: d.mesh.Membership,
-			Tunnels: d.tunnels, TunnelName: d.tunnelPaths.NameOf, ReturnRoom: withdrawal.ReturnRoom,
+			Tunnels: d.tunnels, TunnelName: d.tunnelPaths.NameOf, ReturnRoom: machine.ReturnRoom,
 			Elsewhere: func(m gossip.Member) bool { return gossip.Elsewhere(d.mesh.Membership, m) },
 		},
 		Usage: &facts.Usage{Meter: d.meter, HistoryDir: filepath.Join(d.cfg.Data, history.Dir)},
@@ -79,7 +79,7 @@ func (d *Daemon) newDoctor(links *facts.Links) *facts.Doctor {
 		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Tunnels: d.tunnels, Directory: d.follower.Directory(),
 		Self: d.name, Address: d.facts.Address.Load, PodPrefix: d.facts.PodPrefix, Open: d.follower.OpenPorts, CheckSync: checkSync,
 		Guards:  func() bool { return network.HasGuardedPorts(d.follower) },
-		Metrics: func() machine.Metrics { return d.metrics.Settings() }, // the port is built later
+		Metrics: func() machinekind.Metrics { return d.metrics.Settings() }, // the port is built later
 	}
 	return &facts.Doctor{Kernel: d.network, Ports: ports, Links: links, Proxy: d.follower, AppArmor: d.apparmor, Names: d.names}
 }

@@ -7,14 +7,12 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/network/podnet"
-	"starling.dev/starling/daemon/network/podnet/tunnels"
 	"starling.dev/starling/daemon/placed"
-	"starling.dev/starling/daemon/placed/secrets"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/containers/sleep"
 	"starling.dev/starling/feature/sites/acme"
 	"starling.dev/starling/kinds/host"
-	"starling.dev/starling/kinds/machine/keyproof"
+	"starling.dev/starling/kinds/machine"
 )
 
 // buildHost completes the host that the core was built with. It comes last, since steps use most parts.
@@ -25,9 +23,9 @@ func (d *Daemon) buildHost(context.Context) error {
 	}
 
 	cluster := d.home.Log.Cluster()
-	values := secrets.Certificates{Core: d.core, Reader: &d.secrets, Apply: d.api.Apply, Started: time.Now()}
+	values := placed.Certificates{Core: d.core, Reader: &d.secrets, Apply: d.api.Apply, Started: time.Now()}
 	d.host = machineHost{
-		deliveries: deliveries{secrets.Versions{Core: d.core, Vault: d.vault}, d.masks(), d.logs, d.cfg.Logger},
+		deliveries: deliveries{placed.SecretVersions{Core: d.core, Vault: d.vault}, d.masks(), d.logs, d.cfg.Logger},
 		Certifier: acme.Client{
 			Secrets:    values,
 			MachineKey: d.home.Key, Servers: d.follower.SiteAddresses, Now: time.Now, Unstored: new(sync.Map), Windows: new(sync.Map),
@@ -37,8 +35,8 @@ func (d *Daemon) buildHost(context.Context) error {
 			Kernel: d.network, NAT64: &d.nat64, Tunnels: d.tunnels, Follower: d.follower, Core: d.core,
 			Cluster: d.facts.Cluster, Cloud: d.facts.Delegated, Log: d.cfg.Logger,
 		}),
-		tunnels: tunnels.Switch{
-			Device: d.tunnels, Told: d.home.WireGuard(), LAN: d.home.IsLAN(), Proof: keyproof.Make(tunnelKey, d.facts.Own),
+		tunnels: podnet.TunnelSwitch{
+			Device: d.tunnels, Told: d.home.WireGuard(), LAN: d.home.IsLAN(), Proof: machine.ProveKey(tunnelKey, d.facts.Own),
 			KeepPort: d.home.SetTunnelPort,
 		},
 

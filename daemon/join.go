@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/home"
-	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/peer/backup"
 	"starling.dev/starling/peer/gossip/join"
 	"starling.dev/starling/peer/identity"
@@ -23,7 +23,7 @@ import (
 var ErrNoToken = errors.New("--token is missing; run `peer invite` on a machine of the cluster to get one")
 
 // ErrClusterTooOld ends the peer of a new machine whose cluster has to be upgraded first.
-var ErrClusterTooOld = inventory.ErrClusterTooOld
+var ErrClusterTooOld = machine.ErrClusterTooOld
 
 // JoinRequest holds the arguments for joining a cluster.
 type JoinRequest struct {

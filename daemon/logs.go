@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/daemon/placed/secrets"
-	"starling.dev/starling/feature/containers/images/pressure"
+	"starling.dev/starling/daemon/placed"
+	"starling.dev/starling/feature/containers/images"
 	"starling.dev/starling/feature/logs/podlogs"
 	"starling.dev/starling/feature/logs/shipping"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/peer/sources/settings"
+	"starling.dev/starling/peer/sources"
 	"starling.dev/starling/peer/vault/mask"
 )
 
@@ -26,7 +26,7 @@ func (d *Daemon) newLogStore() *podlogs.Store {
 		Credentials: d.credentials.Credentials, Key: key,
 		StateDir: filepath.Join(d.cfg.Data, "pods"), Describe: d.pods.Describe, Limit: podlogs.MachineLimit, Now: time.Now, Log: d.cfg.Logger,
 		Short: func() bool {
-			room, err := pressure.RoomIn(d.cfg.Data)
+			room, err := images.RoomIn(d.cfg.Data)
 			return err == nil && room.Lacks(true) != "" // before the disk counts as full
 		},
 	})
@@ -34,13 +34,13 @@ func (d *Daemon) newLogStore() *podlogs.Store {
 
 // deliveries gives steps the values of secrets and configs. It lets the masks of logs know a secret's value before a container does.
 type deliveries struct {
-	versions secrets.Versions
+	versions placed.SecretVersions
 	masks    *mask.Source
 	logs     *podlogs.Store
 	log      *slog.Logger
 }
 
-// Values is like [secrets.Versions.Values].
+// Values is like [placed.SecretVersions.Values].
 func (d deliveries) Values(ctx context.Context, source api.Key, versions map[string]string) (map[string]string, error) {
 	values, err := d.versions.Values(ctx, source, versions)
 	if err != nil || !d.masks.Deliver(source, values, versions) {
@@ -61,8 +61,8 @@ func (d *Daemon) newShipper() *shipping.Shipper {
 	})
 }
 
-func shippingSetting(s *shipping.Shipper) settings.Setting {
-	return settings.Setting{
+func shippingSetting(s *shipping.Shipper) sources.Setting {
+	return sources.Setting{
 		Keys:    []api.Key{shipping.ConfigKey(), shipping.SecretKey()},
 		Changed: func(_ context.Context, now []api.Fields, _ bool) { s.Configure(config.Entries(now[0])) },
 	}

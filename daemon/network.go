@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/home"
-	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/daemon/mesh"
 	"starling.dev/starling/daemon/network"
 	"starling.dev/starling/daemon/network/podnet"
@@ -24,7 +24,7 @@ import (
 func (d *Daemon) buildNetwork(context.Context) (err error) {
 	cluster, id := d.home.Log.Cluster(), d.home.ID()
 	prefix := netstack.ClusterPrefix(cluster[:])
-	d.facts = &inventory.Facts{
+	d.facts = &machine.Facts{
 		CPU: d.cfg.CPU, Memory: d.cfg.Memory, Version: d.cfg.Version, Cluster: prefix, Own: netstack.MachinePrefix(prefix, id[:]),
 		CheckSync: checkSync,
 	}

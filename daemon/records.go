@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"starling.dev/starling/daemon/machine/inventory"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
 )
@@ -14,8 +14,8 @@ import (
 // This file has the daemon's part in the DNS records of sites.
 
 // entrance returns how visitors reach this machine.
-func (d *Daemon) entrance() inventory.Entrance {
-	return inventory.Entrance{
+func (d *Daemon) entrance() machine.Entrance {
+	return machine.Entrance{
 		Own: gossip.OutsideAddrs(d.mesh.Membership), Seen: gossip.SeenByManagers(d.mesh.Transport), LackedPort: d.follower.LackedSitePort(),
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/daemon/home"
-	"starling.dev/starling/daemon/machine/shutdown"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/volumes/shares"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -50,7 +50,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 
 		endSupervision()
 		supervisors.Wait()
-		shutdown.Sequence{
+		machine.Shutdown{
 			Core: d.core, Report: d.facts.Shutdown.Store, Retain: d.follower.Retain, StopPods: d.stopPods,
 			AwaitRequests: d.follower.Requests.AwaitAllHere, Log: d.cfg.Logger,
 		}.Run(running, podsLimit()-time.Since(began))
@@ -75,7 +75,7 @@ func (d *Daemon) lengthenLeases(ctx context.Context) {
 	for {
 		hasShort := false
 		err := d.core.Query(ctx, func(c *peer.Core) { hasShort = c.HasShortLeases() })
-		if err != nil || !hasShort || !wake.After(ctx, 10*time.Millisecond) {
+		if err != nil || !hasShort || !syncs.After(ctx, 10*time.Millisecond) {
 			return
 		}
 	}

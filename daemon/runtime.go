@@ -10,9 +10,7 @@ import (
 	"starling.dev/starling/daemon/network"
 	"starling.dev/starling/feature/auth/podsocket"
 	"starling.dev/starling/feature/containers/imagestore"
-	"starling.dev/starling/feature/containers/kernel/apparmor"
-	"starling.dev/starling/feature/containers/kernel/devices"
-	"starling.dev/starling/feature/containers/kernel/memory"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/containers/probes"
 	"starling.dev/starling/feature/containers/sleep"
@@ -34,12 +32,12 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find the peer's own program: %w", err)
 	}
-	podMemory, err := memory.ForPods(d.cfg.Memory)
+	podMemory, err := kernel.MemoryForPods(d.cfg.Memory)
 	if err != nil {
 		return err
 	}
 
-	d.apparmor = apparmor.NewLoader(log)
+	d.apparmor = kernel.NewAppArmorLoader(log)
 	d.apparmor.Profile() // so that the log and `peer doctor` know of a failure before the first container
 
 	d.podSockets, d.logs = d.newPodSockets(), d.newLogStore()
@@ -51,8 +49,8 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.Login, Settings: d.puller.RegistrySettings,
 			Loaded: d.puller.ImageLoaded, Members: d.mesh.ImageMembers, Untrusted: d.mesh.IsMember,
 		},
-		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check, CDIDirs: devices.CDIDirs(d.cfg.Data),
-		Memory: podMemory, NoMemoryCgroup: !memory.HasCgroup(os.DirFS(memory.CgroupRoot)),
+		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check, CDIDirs: kernel.CDIDirs(d.cfg.Data),
+		Memory: podMemory, NoMemoryCgroup: !kernel.HasMemoryCgroup(os.DirFS(kernel.CgroupRoot)),
 	}
 	if d.names != nil { // a peer that only cleans up has neither names nor sites
 		cfg.NamesSocket, cfg.AwaitRequests = d.names.Socket(), d.follower.Requests.Await

@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/network"
 	"starling.dev/starling/daemon/network/podnet"
-	"starling.dev/starling/daemon/network/podnet/tunnels"
 	"starling.dev/starling/daemon/server"
 	"starling.dev/starling/feature/diagnose/facts"
 	"starling.dev/starling/netstack/linux"
@@ -16,9 +15,9 @@ import (
 
 // serverNetwork joins the parts that answer the API server's questions about the network.
 type serverNetwork struct {
-	podnet.Dialer    // Dial, Behind
-	tunnels.Reporter // Tunnels
-	*facts.Traffic   // Health
+	podnet.Dialer         // Dial, Behind
+	podnet.TunnelReporter // Tunnels
+	*facts.Traffic        // Health
 	distances
 
 	// State describes these, and the tunnels.
@@ -37,7 +36,7 @@ var _ distances = serverNetwork{}
 
 func (d *Daemon) newServerNetwork(collectors facts.Collectors) serverNetwork {
 	return serverNetwork{
-		Dialer: d.podDialer(), Reporter: tunnels.Reporter{Device: d.tunnels}, Traffic: collectors.Traffic,
+		Dialer: d.podDialer(), TunnelReporter: podnet.TunnelReporter{Device: d.tunnels}, Traffic: collectors.Traffic,
 		distances: &d.mesh, kernel: d.network, nat64: &d.nat64, follower: d.follower,
 	}
 }
@@ -47,7 +46,7 @@ func (serverNetwork) Findings(context.Context) ([]*apiv1.Finding, error) { retur
 
 func (n serverNetwork) State(ctx context.Context) (string, error) {
 	text, err := n.kernel.State(ctx)
-	tunnels, failed := n.Reporter.State(ctx)
+	tunnels, failed := n.TunnelReporter.State(ctx)
 	translated, lost := n.nat64.State()
 	return text + translated + tunnels + n.follower.State(), errors.Join(err, failed, lost)
 }

@@ -19,7 +19,6 @@ import (
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/feature/volumes/drbd"
-	"starling.dev/starling/feature/volumes/drbd/syncports"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/peer"
@@ -59,8 +58,8 @@ func newSyncStore(d *Daemon) *volumes.SyncStore {
 	})
 }
 
-func newSyncPorts(d *Daemon) *syncports.Table {
-	return &syncports.Table{
+func newSyncPorts(d *Daemon) *drbd.PortTable {
+	return &drbd.PortTable{
 		Own: netstack.MachineAddress(d.facts.Own), Partners: drbd.Partners,
 		IsManager: func(a netip.Addr) bool {
 			return slices.ContainsFunc(d.verifier.Snapshot().Managers(), func(m identity.Machine) bool {

@@ -4,18 +4,16 @@ import (
 	"context"
 
 	"starling.dev/starling/daemon/home"
-	"starling.dev/starling/daemon/machine/withdrawal"
+	"starling.dev/starling/daemon/machine"
 	"starling.dev/starling/daemon/placed"
-	"starling.dev/starling/daemon/serve"
 	"starling.dev/starling/daemon/server"
 	"starling.dev/starling/feature/alerts"
 	"starling.dev/starling/feature/containers/datadir"
 	"starling.dev/starling/feature/containers/images"
-	"starling.dev/starling/feature/containers/images/pressure"
 	"starling.dev/starling/feature/containers/imagestore"
-	"starling.dev/starling/feature/containers/kernel/stall"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/internal/gcpace"
-	"starling.dev/starling/peer/sources/settings"
+	"starling.dev/starling/peer/sources"
 	"starling.dev/starling/peer/store"
 )
 
@@ -39,7 +37,7 @@ func (t task) String() string                { return t.name }
 // coreTasks returns the core, and the tasks that look after its disk and memory.
 func (d *Daemon) coreTasks() []Task {
 	alerts := alerts.Unsaved{Core: d.core, Sender: d.alerts, Present: d.mesh.Transport.Present, Observe: d.mesh.Observe, Log: d.cfg.Logger}
-	withdrawer := &withdrawal.Withdrawer{
+	withdrawer := &machine.Withdrawer{
 		Data: d.cfg.Data, Store: d.cfg.home().StoreDir(), Core: d.core, Transport: d.mesh.Transport, Volumes: d.volumes,
 		Faults: d.pressure.Faults, Log: d.cfg.Logger,
 		WhileUnsaved: alerts.Run,
@@ -64,7 +62,7 @@ func manageMemory(ctx context.Context) error {
 // containerTasks returns the tasks that start or end containers, or record their exits.
 func (d *Daemon) containerTasks() []Task {
 	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
-	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
+	limiter := images.NewLimiter(images.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
 
 	tasks := []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper, d.relays}
 	if !d.cfg.NoStallKill {
@@ -96,7 +94,7 @@ func (d *Daemon) podTasks() []Task {
 		named("images", collector.Run),
 		named("copies of images", replicator.Run),
 		named("images for failovers", standby.Run),
-		named("settings", settings.Watcher{Core: d.core, List: []settings.Setting{d.puller.Setting(), shippingSetting(d.shipper)}}.Run),
+		named("settings", sources.SettingsWatcher{Core: d.core, List: []sources.Setting{d.puller.Setting(), shippingSetting(d.shipper)}}.Run),
 		named("log shipping", d.shipper.Run),
 		named("volumes", d.volumes.Run),
 		named("usage", d.meter.Run),
@@ -134,17 +132,17 @@ func (d *Daemon) networkTasks() []Task {
 // apiTasks returns the tasks for commands, and for the requests of members.
 func (d *Daemon) apiTasks() []Task {
 	store := d.runtime.Images()
-	s := serve.New(serve.Config{
+	s := newSockets(socketsConfig{
 		Path: d.cfg.Socket, Members: d.mesh.Transport.APIListener, Users: d.mesh.Door, Pods: d.podSockets,
-		ForRoot:  serve.Handlers{Calls: d.api.Handler(), Registry: store.Registry()},
-		ForRoles: serve.Handlers{Calls: server.UserHandler(d.api), Registry: server.GuardRegistry(d.api, store.Registry())},
-		ForMachines: serve.Handlers{
+		ForRoot:  socketHandlers{Calls: d.api.Handler(), Registry: store.Registry()},
+		ForRoles: socketHandlers{Calls: server.UserHandler(d.api), Registry: server.GuardRegistry(d.api, store.Registry())},
+		ForMachines: socketHandlers{
 			Calls:    d.api.ForMembers().Handler(),
-			Registry: serve.ByRank(d.verifier.Snapshot, store.ForMembers(), imagestore.ForUntrusted(store)),
+			Registry: byRank(d.verifier.Snapshot, store.ForMembers(), imagestore.ForUntrusted(store)),
 		},
 		Core: d.core, Gossiping: d.mesh.Membership.Ready(), Ready: d.cfg.Ready,
 	})
-	dog := serve.Watchdog{Set: d.cfg.Watchdog, Ready: s.Reported(), Log: d.cfg.Logger, Probe: d.core.Probe, IsStarved: stall.IsStarved}
+	dog := watchdog{Set: d.cfg.Watchdog, Ready: s.Reported(), Log: d.cfg.Logger, Probe: d.core.Probe, IsStarved: kernel.IsStarved}
 
 	return []Task{
 		named("local API", s.ServeCommands),

@@ -21,7 +21,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/forkinfo"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
@@ -94,7 +93,7 @@ func (s Session) build(ctx context.Context, spec compose.Build) (ref string, con
 	if err := cmp.Or(unreachable, err); err != nil {
 		return "", nil, err
 	}
-	if s.movesNoTag, err = forkinfo.IsOrWas(ctx, s.Peer, spec.Namespace); err != nil { // its source may run the same tag, or follow it
+	if s.movesNoTag, err = client.IsOrWasFork(ctx, s.Peer, spec.Namespace); err != nil { // its source may run the same tag, or follow it
 		return "", nil, err
 	}
 	s.pushesBuild = true

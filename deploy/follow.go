@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
@@ -78,7 +78,7 @@ func (w *watcher) awaitOutcome(ctx context.Context, o *apiv1.Outcome) error {
 		}
 
 		w.report(revision(now), describe(now), "")
-		if !wake.After(ctx, poll) {
+		if !syncs.After(ctx, poll) {
 			return ctx.Err()
 		}
 	}

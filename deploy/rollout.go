@@ -10,7 +10,6 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/deploy/preflight"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 )
@@ -63,7 +62,7 @@ func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) 
 		return err
 	}
 	run.watcher = s.watch(ctx, workloads)
-	if err := preflight.Snapshots(ctx, s.Peer, request, s.Say); err != nil {
+	if err := AnnounceSnapshots(ctx, s.Peer, request, s.Say); err != nil {
 		return err
 	}
 	if run.done, err = s.Peer.Apply(ctx, request); err != nil {

@@ -11,7 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/project/verdict"
 )
@@ -76,7 +76,7 @@ func (w *watcher) read(ctx context.Context) (workloads, pods []*apiv1.ObjectStat
 // follow prints each step until the cluster's verdict ends the rollout. If that has failed, it returns the reason.
 func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 	w.progress = time.Now()
-	for unsteady, heard, round := w.progress, w.progress, 1; wake.After(ctx, poll); round++ {
+	for unsteady, heard, round := w.progress, w.progress, 1; syncs.After(ctx, poll); round++ {
 		workloads, pods, err := w.read(ctx)
 		var v *apiv1.JudgeResponse
 		if err == nil {

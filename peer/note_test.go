@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer/engine/note"
+	"starling.dev/starling/peer/engine"
 )
 
 // checkpointOf returns the written checkpoint of a core.
@@ -73,8 +73,8 @@ func sameNotes(t *testing.T, a, b *Core) {
 	t.Helper()
 	of, other := a.engine.Notes(), b.engine.Notes()
 	for _, key := range b.Keys() {
-		is, err := note.Decode(of(crdt.Ref(key)))
-		want, bad := note.Decode(other(crdt.Ref(key)))
+		is, err := engine.DecodeNote(of(crdt.Ref(key)))
+		want, bad := engine.DecodeNote(other(crdt.Ref(key)))
 		if err != nil || bad != nil || !is.Equal(&want) {
 			t.Errorf("%s: %+v, not %+v (%v, %v)", key, is, want, err, bad)
 		}
@@ -88,7 +88,7 @@ func TestWrongNotesAreCorrected(t *testing.T) {
 	right := live.engine.Notes()
 	var file bytes.Buffer
 	if err := live.replica.Checkpoint(func(ref crdt.Ref) string {
-		n, err := note.Decode(right(ref))
+		n, err := engine.DecodeNote(right(ref))
 		if err != nil {
 			t.Error(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/daemon/placed/known"
+	"starling.dev/starling/daemon/placed"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle/finding"
@@ -120,7 +120,7 @@ func TestUndoingADeletionDecidesNoLoss(t *testing.T) {
 	s.accept(old)
 	deleteAndUndo()
 	s.wantProblems("after it")
-	if got := known.Volume(old.core, volumeOn(old).Key).Former; got != first+" "+second {
+	if got := placed.KnownVolume(old.core, volumeOn(old).Key).Former; got != first+" "+second {
 		t.Errorf("its former IDs are %q, want %s and %s", got, first, second)
 	}
 }

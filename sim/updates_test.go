@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/peer"
@@ -219,7 +219,7 @@ func TestAnUpdateTakesNoSnapshotThatItsAuthorMayNot(t *testing.T) {
 		f.writeAs(author, peer.Edit{Kind: peer.EditPatch, Key: followerKey, Fields: api.Fields{update.FieldSchedule: api.Str(schedule)}})
 	}
 	f.build = 1
-	follow(access.PersonAuthor+access.PodUser(followerKey, "operator").Name, "* * * * *")
+	follow(auth.PersonAuthor+auth.PodUser(followerKey, "operator").Name, "* * * * *")
 	f.after(3, 0, []int{0, 0}, update.CodeBlocked)
 	follow("user:root", "*/1 * * * *")
 	f.after(3, 1, []int{0, 1})

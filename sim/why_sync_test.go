@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/diagnose/loss"
 	"starling.dev/starling/kinds/volume"
@@ -14,7 +14,7 @@ import (
 
 // listed returns the states that `peer volume ls` gives the home and the first copy.
 func (s synced) listed() string {
-	key := wire.KeyTo(s.volume().Key)
+	key := rpc.KeyTo(s.volume().Key)
 	list := []*apiv1.VolumeData{{Key: key, Role: "home"}, {Key: key, Role: "sync copy", Machine: s.spare.name}}
 	sources.AddSync(s.running()[0].core, list)
 	return list[0].GetSync() + ", " + list[1].GetSync()

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/store"
 )
 
@@ -39,7 +39,7 @@ func StopHolder(ctx context.Context, cfg Config, socket string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stopPatience)
 	defer cancel()
-	for wake.After(ctx, 20*time.Millisecond) {
+	for syncs.After(ctx, 20*time.Millisecond) {
 		if ended, _ := unix.Poll([]unix.PollFd{{Fd: int32(process), Events: unix.POLLIN}}, 0); ended > 0 {
 			return nil
 		}

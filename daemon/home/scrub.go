@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/store"
 )
 
@@ -28,7 +28,7 @@ func (s *Scrubber) String() string { return "check of the log" }
 
 // Run checks the log until the context ends.
 func (s *Scrubber) Run(ctx context.Context) error {
-	for wait := scrubAfter; wake.After(ctx, wait); wait = scrubEvery {
+	for wait := scrubAfter; syncs.After(ctx, wait); wait = scrubEvery {
 		if st, err := s.Store(ctx); err == nil {
 			s.check(st)
 		}

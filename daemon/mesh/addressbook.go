@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 )
 
@@ -64,7 +64,7 @@ func (g *Mesh) FollowAddresses(ctx context.Context) error {
 			g.book.logged.Store(&logged)
 		}
 
-		if !wake.Tick(ctx, addressBookRound) {
+		if !syncs.Tick(ctx, addressBookRound) {
 			return nil
 		}
 	}

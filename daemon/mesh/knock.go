@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/feature/diagnose"
-	"starling.dev/starling/internal/fanout"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -19,7 +19,7 @@ func (g *Mesh) KnockOnHomes(ctx context.Context) error {
 	knocker := diagnose.Knocker{Dial: g.Transport.DialAPI, Ping: g.Ping, Elsewhere: g.Elsewhere}
 	for {
 		homes, allAlive := g.awaitedHomes(ctx)
-		fanout.Map(homes, fanout.All, func(m peer.MemberInfo) bool {
+		syncs.Map(homes, syncs.All, func(m peer.MemberInfo) bool {
 			runs := len(knocker.Knock(ctx, []peer.MemberInfo{m}, knockPatience)) > 0
 			if runs {
 				g.post(engine.KernelAnswered{Machine: m.ID})

@@ -10,8 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
@@ -76,7 +75,7 @@ func (g *Mesh) isAloneDown(ctx context.Context, id crdt.MachineID, addrs []strin
 	checks.Go(func() { connects = kernelAnswers(knocking, addrs, grace.Knocking) })
 	checks.Go(func() { pings = g.Ping(knocking, id) })
 	voters := slices.DeleteFunc(members, func(m peer.MemberInfo) bool { return !m.Voter })
-	answers := fanout.Map(voters, fanout.All, func(m peer.MemberInfo) bool {
+	answers := syncs.Map(voters, syncs.All, func(m peer.MemberInfo) bool {
 		return m.ID == g.cfg.Home.ID() || (m.ID != id && m.Alive && g.Probe(knocking, m.ID) == nil)
 	})
 	checks.Wait()
@@ -107,7 +106,7 @@ func kernelAnswers(ctx context.Context, addrs []string, patience time.Duration) 
 	}
 	var dials sync.WaitGroup
 	defer dials.Wait()
-	for again := true; again; again = wake.After(ctx, patience/knocks) {
+	for again := true; again; again = syncs.After(ctx, patience/knocks) {
 		for _, addr := range addrs {
 			dials.Go(func() { knock(addr) })
 		}

@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/home"
-	"starling.dev/starling/daemon/mesh/admission"
 	"starling.dev/starling/feature/auth/login"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
@@ -48,7 +47,7 @@ type Mesh struct {
 	Membership *gossip.Membership
 	Door       *login.Door // at which users connect
 	TokenUses  *login.TokenUses
-	Calls      *admission.Calls
+	Calls      *Calls
 
 	cfg  Config
 	book addressBook
@@ -62,13 +61,13 @@ type Mesh struct {
 func (g *Mesh) Build(cfg Config) (err error) {
 	g.cfg, g.fellSilent, g.lost = cfg, make(chan struct{}, 1), make(chan crdt.MachineID, turn.MaxLinks)
 	log := g.cfg.Logger.With("part", "gossip")
-	redeemer := admission.Redeemer{Core: g.cfg.Core, Key: g.cfg.Home.Key, Log: g.cfg.Logger}
+	redeemer := Redeemer{Core: g.cfg.Core, Key: g.cfg.Home.Key, Log: g.cfg.Logger}
 	table := g.cfg.Home.Peers()
-	newcomers := &admission.Newcomers{
+	newcomers := &Newcomers{
 		Core: g.cfg.Core, Admitted: g.admitted, Log: g.cfg.Logger,
 		Introduce: func(row gossip.Known) { gossip.Introduce(g.Membership, row) },
 	}
-	g.Calls = admission.NewCalls(newcomers)
+	g.Calls = NewCalls(newcomers)
 
 	sponsor := join.Sponsor{
 		Hello: func() (identity.Hello, error) { return g.cfg.Core.Hello(g.cfg.Home.Public()) }, Redeem: redeemer.Redeem, Log: log,

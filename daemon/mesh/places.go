@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/gossip"
 )
 
 // joinAddresses returns where newcomers can reach this machine, as "host:port", best first. It waits until
 // gossip knows the addresses.
 func (g *Mesh) joinAddresses(ctx context.Context) ([]string, error) {
-	if !wake.On(ctx, g.Membership.Ready()) {
+	if !syncs.Await(ctx, g.Membership.Ready()) {
 		return nil, ctx.Err()
 	}
 	addrs, err := g.Membership.JoinAddrs()

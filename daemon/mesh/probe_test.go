@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 func TestProbesWaitForFarMachinesOnly(t *testing.T) {
@@ -29,11 +29,11 @@ func TestProbesWaitForFarMachinesOnly(t *testing.T) {
 			p := prober{roundTrip: tt.roundTrip}
 			p.packet = func(ctx context.Context) error {
 				packets++
-				wake.After(ctx, 500*ms)
+				syncs.After(ctx, 500*ms)
 				return errors.New("the packet is lost")
 			}
 			p.ping = func(ctx context.Context) error {
-				wake.After(ctx, tt.ping)
+				syncs.After(ctx, tt.ping)
 				return ctx.Err()
 			}
 

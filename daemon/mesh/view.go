@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
 	"starling.dev/starling/peer/turn"
@@ -26,7 +26,7 @@ func (g *Mesh) member(m gossip.Member) {
 	}
 	g.post(peer.Membership{Machine: m.ID, Alive: m.Alive, Early: m.Early})
 	if !m.Alive {
-		wake.Signal(g.fellSilent)
+		syncs.Signal(g.fellSilent)
 	}
 	g.choosePeers()
 }
@@ -46,7 +46,7 @@ func (g *Mesh) choosePeers() {
 
 // RotateView chooses new connections at the beginning of each turn, when the other machines do.
 func (g *Mesh) RotateView(ctx context.Context) error {
-	for wake.After(ctx, time.Until(time.Now().Truncate(viewTurn).Add(viewTurn))) {
+	for syncs.After(ctx, time.Until(time.Now().Truncate(viewTurn).Add(viewTurn))) {
 		g.choosePeers()
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -72,7 +72,7 @@ func (f *Follower) Drain(ctx context.Context, podID string) error {
 	if err != nil || until.IsZero() {
 		return err
 	}
-	if !wake.After(ctx, time.Until(until)) {
+	if !syncs.After(ctx, time.Until(until)) {
 		return ctx.Err()
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/sites"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/site/routing"
 	"starling.dev/starling/lifecycle"
@@ -159,7 +159,7 @@ func (f *Follower) follow(ctx context.Context) error {
 		case <-f.nudged:
 		case <-retry:
 		}
-		if !wake.After(ctx, pauseAfter) {
+		if !syncs.After(ctx, pauseAfter) {
 			return nil
 		}
 	}
@@ -197,7 +197,7 @@ func (f *Follower) String() string { return "services" }
 
 // Nudge makes Run take a step although no turn wrote anything.
 func (f *Follower) Nudge() {
-	wake.Signal(f.nudged)
+	syncs.Signal(f.nudged)
 }
 
 // step applies what has changed since the last step.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/feature/sites"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // healthCheck says whether the health check of this machine's sites fails.
@@ -48,6 +48,6 @@ func (f *Follower) LeaveBalancers(ctx context.Context) {
 	f.Nudge()
 	if left > 0 {
 		f.cfg.Log.Info("waiting for load balancers to take this machine out", "for", left.Round(time.Second))
-		wake.After(ctx, left)
+		syncs.After(ctx, left)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/sites"
 	"starling.dev/starling/feature/sites/traffic"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/netstack/service"
 )
@@ -38,16 +38,16 @@ func AccessLog(f *Follower) *traffic.AccessLog { return f.sites.AccessLog() }
 
 func (m *meter) enable(on bool) {
 	if was := m.enabled.Swap(on); on && !was {
-		wake.Signal(m.started)
+		syncs.Signal(m.started)
 	}
 }
 
 // Run reads the counters while the meter is enabled, until the context ends.
 func (m *meter) Run(ctx context.Context) error {
-	for wake.On(ctx, m.started) {
+	for syncs.Await(ctx, m.started) {
 		for m.enabled.Load() {
 			m.recorder.Record(time.Now(), m.sites.Report().Traffic, m.podOf)
-			if !wake.After(ctx, readEvery) {
+			if !syncs.After(ctx, readEvery) {
 				return nil
 			}
 		}

@@ -10,8 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/sites"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -47,7 +46,7 @@ func (r *Requests) Await(ctx context.Context, podID string) {
 		return
 	}
 
-	awaitOthers := fanout.Start(slices.Collect(maps.Keys(members)), fanout.All, func(name string) {
+	awaitOthers := syncs.Start(slices.Collect(maps.Keys(members)), syncs.All, func(name string) {
 		if id := members[name]; name != r.self && r.answers(name, id) {
 			r.awaitAt(ctx, name, id, podID)
 		}
@@ -83,7 +82,7 @@ func (r *Requests) awaitAt(ctx context.Context, name string, id crdt.MachineID, 
 		_ = r.ask(ctx, id, podID) // no failure may hold up the stop
 	})
 
-	for wake.After(ctx, watchEvery) && r.answers(name, id) {
+	for syncs.After(ctx, watchEvery) && r.answers(name, id) {
 	}
 	cancel()
 	call.Wait()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -78,7 +78,7 @@ func (w *watcher) Watch(paces map[crdt.MachineID]pace) {
 			if w.suspects[id] { // it has been quiet for long enough, so one probe decides
 				w.members[id].alive -= watchMissed
 			}
-			wake.Signal(w.added)
+			syncs.Signal(w.added)
 		}
 		w.members[id].pace = pace
 	}
@@ -134,8 +134,8 @@ func (w *watcher) Lost(id crdt.MachineID) bool {
 func (w *watcher) Run(ctx context.Context) error {
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	for wake.On(ctx, w.added) {
-		for ticks := time.Tick(watchEvery); wake.On(ctx, ticks); {
+	for syncs.Await(ctx, w.added) {
+		for ticks := time.Tick(watchEvery); syncs.Await(ctx, ticks); {
 			tick, due, idle := w.advance()
 			if idle {
 				break

@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/feature/volumes/shares"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"
@@ -46,7 +46,7 @@ func (s *Sweeper) Run(ctx context.Context) error {
 			return nil
 		}
 		s.Log.Warn("can't remove the remains of an earlier run; no new pod starts until that succeeds", "error", err, "again", sweepAgain)
-		if !wake.After(ctx, sweepAgain) {
+		if !syncs.After(ctx, sweepAgain) {
 			return nil
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/daemon/placed/known"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
@@ -18,7 +17,7 @@ type Volumes struct{ Core *peer.Driver }
 // Known implements [volumes.Store.Known].
 func (v *Volumes) Known(ctx context.Context, key api.Key) volumes.Known {
 	var k volumes.Known
-	if err := v.Core.Query(ctx, func(c *peer.Core) { k = known.Volume(c, key) }); err != nil {
+	if err := v.Core.Query(ctx, func(c *peer.Core) { k = KnownVolume(c, key) }); err != nil {
 		return volumes.Known{}
 	}
 	return k
@@ -41,7 +40,7 @@ func addPrefetched(refs map[string][]string, c lifecycle.Cluster, machine string
 		if v := volume.In(c, o); o.Deleted || !v.Claim.Sync || !v.Wants(machine) {
 			continue
 		}
-		for _, ref := range known.Images(c, o.Key) {
+		for _, ref := range KnownImages(c, o.Key) {
 			refs[ref] = append(refs[ref], o.Key.String())
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
@@ -24,11 +24,11 @@ func (s *Server) Analyze(ctx context.Context, req *apiv1.AnalyzeRequest) (*apiv1
 		churn, from := c.Churn(since)
 		for _, l := range churn {
 			out.Loops = append(out.Loops, &apiv1.LoopChurn{
-				Loop: l.Loop, Entries: uint32(l.Entries), Objects: uint32(l.Objects), Worst: wire.KeyTo(l.Worst),
+				Loop: l.Loop, Entries: uint32(l.Entries), Objects: uint32(l.Objects), Worst: rpc.KeyTo(l.Worst),
 				WorstEntries: uint32(l.WorstEntries), Held: uint32(l.Held), Budget: uint32(l.Budget),
 			})
 		}
-		out.FromMs = wire.Millis(from)
+		out.FromMs = rpc.Millis(from)
 		return nil
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
@@ -77,7 +77,7 @@ func (s *Server) clientOf(ctx context.Context, machine string) (apiv1connect.Sta
 	case err != nil || here:
 		return nil, err
 	case s.forMachines:
-		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
+		return nil, rpc.Error(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
 	}
 	return s.memberClient(id, machine), nil
 }

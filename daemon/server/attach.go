@@ -7,11 +7,11 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/changes"
 	"starling.dev/starling/daemon/server/loops"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -19,13 +19,13 @@ import (
 // Attach registers the calling program as a loop of this machine, and streams the loop's calls to it.
 func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *connect.ServerStream[apiv1.StepCall]) error {
 	if s.cfg.Programs == nil {
-		return wire.Error(api.Errorf(api.Invalid, "this peer accepts no custom loops"))
+		return rpc.Error(api.Errorf(api.Invalid, "this peer accepts no custom loops"))
 	}
 	if err := api.CheckName(req.GetLoop()); err != nil {
-		return wire.Error(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
+		return rpc.Error(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
 	}
 	if len(req.GetSteps()) > 0 && !s.declaredElsewhere(ctx, req) {
-		declaring, message := access.Declaration(ctx, req.GetLoop())
+		declaring, message := auth.Declaration(ctx, req.GetLoop())
 		set := changes.Set{Author: "loop-" + req.GetLoop(), Message: message, Edits: loops.StepEdits(req)}
 		if _, err := s.changes.Write(declaring, set); err != nil {
 			return err
@@ -33,7 +33,7 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 	}
 	session, err := s.cfg.Programs.sessions.Attach(req.GetLoop())
 	if err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
 	defer s.cfg.Programs.sessions.Detach(session)
 	if err := out.Send(&apiv1.StepCall{Session: session.ID}); err != nil {
@@ -62,7 +62,7 @@ func (s *Server) declaredElsewhere(ctx context.Context, req *apiv1.AttachRequest
 
 	declared := false
 	err := s.cfg.Driver.Query(ctx, func(c *peer.Core) {
-		plans, fault := c.Plan(access.PersonAuthor+"loop-"+req.GetLoop(), loops.StepEdits(req))
+		plans, fault := c.Plan(auth.PersonAuthor+"loop-"+req.GetLoop(), loops.StepEdits(req))
 		declared = fault == nil && !slices.ContainsFunc(plans, func(p peer.ObjectPlan) bool { return p.Outcome.Result != "unchanged" })
 	})
 	return err == nil && declared
@@ -76,5 +76,5 @@ func (s *Server) Finish(_ context.Context, r *apiv1.StepResult) (*apiv1.FinishRe
 			return &apiv1.FinishResponse{}, nil
 		}
 	}
-	return nil, wire.Error(api.Errorf(api.NotFound, "unknown session of a loop; attach again"))
+	return nil, rpc.Error(api.Errorf(api.NotFound, "unknown session of a loop; attach again"))
 }

@@ -7,10 +7,10 @@ import (
 	"net/http"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/auth/login"
 	"starling.dev/starling/feature/auth/podsocket"
 	"starling.dev/starling/peer"
@@ -21,13 +21,13 @@ import (
 type callers struct {
 	trust   func() *identity.Snapshot // may be nil, see [Config]
 	self    func() crdt.MachineID
-	journal *access.Journal
+	journal *auth.Journal
 }
 
 // gate returns the gate before a handler. kind is that of the callers who are no users.
-func (c callers) gate(kind access.Callers) access.Gate {
-	identify := func(ctx context.Context) (caller access.Caller, err error) {
-		if kind == access.Machines {
+func (c callers) gate(kind auth.Callers) auth.Gate {
+	identify := func(ctx context.Context) (caller auth.Caller, err error) {
+		if kind == auth.Machines {
 			return c.identifyMachine(ctx)
 		}
 		if conn, isPod := ctx.Value(connKey{}).(*podsocket.Conn); isPod {
@@ -35,30 +35,30 @@ func (c callers) gate(kind access.Callers) access.Gate {
 		}
 		conn, isUser := ctx.Value(connKey{}).(*login.Conn)
 		if !isUser {
-			return access.Caller{Kind: kind}, nil
+			return auth.Caller{Kind: kind}, nil
 		}
-		caller = access.Caller{Kind: access.User, From: conn.RemoteAddr().String()}
+		caller = auth.Caller{Kind: auth.User, From: conn.RemoteAddr().String()}
 		caller.User, caller.Users, err = conn.User()
 		return caller, err
 	}
-	return access.Gate{Identify: identify, Refuse: wire.Error, Journal: c.journal}
+	return auth.Gate{Identify: identify, Refuse: rpc.Error, Journal: c.journal}
 }
 
 // identifyMachine looks up the rank of a calling machine for each call, since a connection can outlive a demotion.
-func (c callers) identifyMachine(ctx context.Context) (access.Caller, error) {
+func (c callers) identifyMachine(ctx context.Context) (auth.Caller, error) {
 	id, err := callerID(ctx)
 	if c.trust == nil {
-		return access.Caller{Kind: access.Manager, Machine: id}, nil // such a server knows no ranks
+		return auth.Caller{Kind: auth.Manager, Machine: id}, nil // such a server knows no ranks
 	}
 	if err != nil {
-		return access.Caller{}, err
+		return auth.Caller{}, err
 	}
-	return access.MachineCaller(c.trust(), id)
+	return auth.MachineCaller(c.trust(), id)
 }
 
 // GuardRegistry applies the rights of users to the handler of the image registry.
 func GuardRegistry(s *Server, registry http.Handler) http.Handler {
-	return s.callers.gate(access.User).Guard(registry, access.RegistryNeed, func(w http.ResponseWriter, err error) {
+	return s.callers.gate(auth.User).Guard(registry, auth.RegistryNeed, func(w http.ResponseWriter, err error) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set(apiv1.CodeHeader, api.CodeOf(err))
 		w.WriteHeader(http.StatusForbidden)
@@ -69,29 +69,29 @@ func GuardRegistry(s *Server, registry http.Handler) http.Handler {
 
 // NoteRefusal logs that a client was turned away before its first call.
 func NoteRefusal(s *Server, from string, err error) {
-	s.callers.journal.Note(access.Caller{From: from}, "login", err)
+	s.callers.journal.Note(auth.Caller{From: from}, "login", err)
 }
 
 // checkReach applies MayReach to the caller of a call.
 func (s *Server) checkReach(ctx context.Context, keys ...*apiv1.Key) error {
-	caller := access.CallerOf(ctx)
-	if caller.Has(access.Need{Right: access.Privileged}) {
+	caller := auth.CallerOf(ctx)
+	if caller.Has(auth.Need{Right: auth.Privileged}) {
 		return nil
 	}
 	return s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		for _, key := range keys {
-			fault = cmp.Or(fault, s.privileges.MayReach(caller, c, wire.KeyOf(key)))
+			fault = cmp.Or(fault, s.privileges.MayReach(caller, c, rpc.KeyOf(key)))
 		}
 		return fault
 	})
 }
 
 // identifyPod returns the caller on a pod's socket. The gate treats it like a user, also in a cluster without users.
-func (c callers) identifyPod(ctx context.Context, conn *podsocket.Conn) (access.Caller, error) {
+func (c callers) identifyPod(ctx context.Context, conn *podsocket.Conn) (auth.Caller, error) {
 	account, err := conn.Account(ctx)
-	caller := access.Caller{Kind: access.User}
+	caller := auth.Caller{Kind: auth.User}
 	if account.Pod.Name != "" {
-		caller.User = access.PodUser(account.Pod, account.Role)
+		caller.User = auth.PodUser(account.Pod, account.Role)
 	}
 	if c.trust != nil {
 		caller.Users = c.trust().Users()

@@ -10,7 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/audit"
@@ -40,7 +40,7 @@ func relay[In, Out any](client *connect.BidiStream[In, Out], other *connect.Bidi
 			return nil
 		}
 		if err != nil {
-			return wire.Error(err)
+			return rpc.Error(err)
 		}
 		if err := client.Send(out); err != nil {
 			return err
@@ -55,9 +55,9 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	if err != nil {
 		return err
 	}
-	key := wire.KeyOf(first.GetKey())
+	key := rpc.KeyOf(first.GetKey())
 	if first.GetPort() == 0 || first.GetPort() > 65535 {
-		return wire.Error(api.Errorf(api.SpecInvalid, "port %d: a port is between 1 and 65535", first.GetPort()))
+		return rpc.Error(api.Errorf(api.SpecInvalid, "port %d: a port is between 1 and 65535", first.GetPort()))
 	}
 	isPod := false
 	if err := s.read(ctx, func(c *peer.Core) *api.Error { isPod = c.Catalog().Table(key.Kind).HasContainers; return nil }); err != nil {
@@ -66,16 +66,16 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	if !isPod {
 		pod, port, err := s.cfg.Network.Behind(key, uint16(first.GetPort()))
 		if err != nil {
-			return wire.Error(err)
+			return rpc.Error(err)
 		}
-		key, first = pod, &apiv1.ForwardData{Key: wire.KeyTo(pod), Port: uint32(port), Close: first.GetClose()}
+		key, first = pod, &apiv1.ForwardData{Key: rpc.KeyTo(pod), Port: uint32(port), Close: first.GetClose()}
 	}
 	p, err := s.enter(ctx, key, anyContainer)
 	if err != nil || first.GetClose() {
 		return err
 	}
 	if err := s.trail.BeforeFrequent(ctx, audit.Of("forward", key, fmt.Sprint("port ", first.GetPort()))); err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
 	if p.Other != nil {
 		other, err := p.Other.Forward(ctx)
@@ -83,14 +83,14 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	}
 	conn, err := s.cfg.Network.Dial(ctx, p.PodID, uint16(first.GetPort()))
 	if err != nil {
-		return wire.Error(api.Errorf(api.MachineUnreachable, "connect to port %d of %s: %w", first.GetPort(), key, err))
+		return rpc.Error(api.Errorf(api.MachineUnreachable, "connect to port %d of %s: %w", first.GetPort(), key, err))
 	}
 	defer conn.Close()
 	return carry(stream, conn)
 }
 
 // carry copies both ways until the pod closes the connection or the client disconnects.
-// One end is a stream of messages, which package splice can't join.
+// One end is a stream of messages, which netutil.Splice can't join.
 func carry(stream *connect.BidiStream[apiv1.ForwardData, apiv1.ForwardData], conn net.Conn) error {
 	go func() {
 		for {

@@ -9,7 +9,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/peer/audit"
 )
@@ -22,9 +22,9 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	}
 	start := first.GetStart()
 	if start.GetPath() == "" {
-		return wire.Error(api.Errorf(api.SpecInvalid, "name the files: peer cp OBJ:PATH PATH"))
+		return rpc.Error(api.Errorf(api.SpecInvalid, "name the files: peer cp OBJ:PATH PATH"))
 	}
-	p, err := s.enter(ctx, wire.KeyOf(start.GetKey()), start.GetContainer())
+	p, err := s.enter(ctx, rpc.KeyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
 		return err
 	}
@@ -32,8 +32,8 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	if start.GetWrite() {
 		verb = "writes "
 	}
-	if err := s.trail.Before(ctx, audit.Of("cp", wire.KeyOf(start.GetKey()), verb+p.Container+":"+start.GetPath())); err != nil {
-		return wire.Error(err)
+	if err := s.trail.Before(ctx, audit.Of("cp", rpc.KeyOf(start.GetKey()), verb+p.Container+":"+start.GetPath())); err != nil {
+		return rpc.Error(err)
 	}
 	if p.Other != nil {
 		other, err := p.Other.Copy(ctx)
@@ -50,10 +50,10 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return wire.Error(api.Errorf(api.NotFound, "container %s of %s: %w", p.Container, wire.KeyOf(start.GetKey()), err))
+		return rpc.Error(api.Errorf(api.NotFound, "container %s of %s: %w", p.Container, rpc.KeyOf(start.GetKey()), err))
 	}
 	if err != nil {
-		return wire.Error(api.Errorf(api.Invalid, "container %s of %s: %w", p.Container, wire.KeyOf(start.GetKey()), err))
+		return rpc.Error(api.Errorf(api.Invalid, "container %s of %s: %w", p.Container, rpc.KeyOf(start.GetKey()), err))
 	}
 	return nil
 }

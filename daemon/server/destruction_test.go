@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
@@ -236,11 +236,11 @@ func TestAMemberGetsNoValueOfAnUnusedOrDeletedSecret(t *testing.T) {
 	m := newMachine(t)
 	logins := secret.Key(api.DefaultNamespace, "registries") // each member uses it
 	m.admin.apply(shopSpecs[0], object("Secret default/registries", "values: {registry.test: 'user:password'}"))
-	member := access.Caller{Kind: access.Member}
+	member := auth.Caller{Kind: auth.Member}
 	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) { member.Machine, _ = c.IDOf("m1") }))
 
 	refs := m.vault.List()[logins]
-	wantValues := func(caller access.Caller, want int) {
+	wantValues := func(caller auth.Caller, want int) {
 		t.Helper()
 		got, err := m.calledBy(caller).ExportSecret(t.Context(), &apiv1.ExportSecretRequest{Key: keyTo(logins), Refs: refs})
 		if err != nil || len(got.GetSalted()) != want {
@@ -254,7 +254,7 @@ func TestAMemberGetsNoValueOfAnUnusedOrDeletedSecret(t *testing.T) {
 	wantValues(member, 1)
 	m.admin.write(confirmedDeletion(logins))
 	wantValues(member, 0)
-	wantValues(access.Caller{Kind: access.Manager, Machine: member.Machine}, 1)
+	wantValues(auth.Caller{Kind: auth.Manager, Machine: member.Machine}, 1)
 }
 
 func TestAMemberGetsOnlyTheValuesThatItsPodsName(t *testing.T) {
@@ -262,7 +262,7 @@ func TestAMemberGetsOnlyTheValuesThatItsPodsName(t *testing.T) {
 	m.admin.apply(object("Secret shop/db", "values: {web: for-the-web, db: for-the-db}"),
 		workload("Pod shop/web", "env: {A: '${secret/db:web}'}"))
 	m.rest()
-	member := access.Caller{Kind: access.Member}
+	member := auth.Caller{Kind: auth.Member}
 	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) { member.Machine, _ = c.IDOf("m1") }))
 
 	req := &apiv1.ExportSecretRequest{Key: keyTo(shopSecret), Refs: m.vault.List()[shopSecret]}

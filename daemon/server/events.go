@@ -6,10 +6,10 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 )
@@ -48,19 +48,19 @@ func (s *Server) Events(ctx context.Context, req *apiv1.EventsRequest, out *conn
 		if !req.GetFollow() {
 			return nil
 		}
-		if !wake.On(ctx, turned) {
+		if !syncs.Await(ctx, turned) {
 			return ctx.Err() // so that the client sees its own deadline
 		}
 	}
 }
 
 func wanted(e *apiv1.Event, req *apiv1.EventsRequest, authors api.Authors) bool {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	if e.GetTimeMs() < req.GetSinceMs() || !authors.Has(api.LoopAuthor+e.GetLoop()) {
 		return false
 	}
 	if key.Namespace != "" && key.Namespace != e.GetKey().GetNamespace() {
 		return false
 	}
-	return (key.Name == "" || key == wire.KeyOf(e.GetKey())) && (req.GetLoop() == "" || req.GetLoop() == e.GetLoop())
+	return (key.Name == "" || key == rpc.KeyOf(e.GetKey())) && (req.GetLoop() == "" || req.GetLoop() == e.GetLoop())
 }

@@ -10,9 +10,9 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/peer/audit"
 	"starling.dev/starling/peer/sources"
@@ -26,15 +26,15 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	}
 	start := first.GetStart()
 	if start == nil || (len(start.GetArgs()) == 0 && !s.forMachines) { // a one-off command may have none
-		return wire.Error(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
+		return rpc.Error(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
 	}
-	p, err := s.enter(ctx, wire.KeyOf(start.GetKey()), start.GetContainer())
+	p, err := s.enter(ctx, rpc.KeyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
 		return err
 	}
-	detail := trail.ProgramOf(start.GetArgs()) + " in container " + p.Container
-	if err := s.trail.Before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
-		return wire.Error(err)
+	detail := auth.ProgramOf(start.GetArgs()) + " in container " + p.Container
+	if err := s.trail.Before(ctx, audit.Of("exec", rpc.KeyOf(start.GetKey()), detail)); err != nil {
+		return rpc.Error(err)
 	}
 	return s.execAt(ctx, p, start, stream)
 }
@@ -64,11 +64,11 @@ func (s *Server) execAt(
 	})
 	stdin.Close()
 	if errors.Is(err, oci.ErrNotRunning) {
-		key := wire.KeyOf(start.GetKey())
+		key := rpc.KeyOf(start.GetKey())
 		err = fmt.Errorf("container %s of %s: %w; see `peer why %s`", p.Container, key, err, key)
 	}
 	if err != nil {
-		return wire.Error(api.Errorf(api.Invalid, "%w", err))
+		return rpc.Error(api.Errorf(api.Invalid, "%w", err))
 	}
 	return out.send(&apiv1.ExecOutput{Exited: true, ExitCode: code})
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
@@ -34,7 +34,7 @@ func (m *machine) wantExposed(when string, want ...string) {
 func (m *machine) writeUnchecked(specs ...string) {
 	var edits []peer.Edit
 	for _, e := range m.request(specs...).GetEdits() {
-		edits = append(edits, peer.Edit{Key: wire.KeyOf(e.GetKey()), Fields: e.GetFields()})
+		edits = append(edits, peer.Edit{Key: rpc.KeyOf(e.GetKey()), Fields: e.GetFields()})
 	}
 	_, err := m.rig.Driver.Write(m.t.Context(), peer.Write{Author: "user:ada", Edits: edits})
 	must(m.t, err)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/projects/forks"
 	"starling.dev/starling/kinds/project/fork"
@@ -123,7 +123,7 @@ func TestALateDeployOfAPreviewChangesNothing(t *testing.T) {
 // addUnconfined writes an object as a peer does that has not heard of the fork.
 func (m *machine) addUnconfined(document string) {
 	e := m.request(document).GetEdits()[0]
-	edit := peer.Edit{Kind: peer.EditApply, Key: wire.KeyOf(e.GetKey()), Fields: e.GetFields()}
+	edit := peer.Edit{Kind: peer.EditApply, Key: rpc.KeyOf(e.GetKey()), Fields: e.GetFields()}
 	answer, err := m.rig.Driver.Write(m.t.Context(), peer.Write{Author: "user:bob", Edits: []peer.Edit{edit}})
 	if err != nil || answer.Err != nil {
 		m.t.Fatal(err, answer.Err)

@@ -10,7 +10,6 @@ import (
 	"starling.dev/starling/feature/projects/forks"
 	"starling.dev/starling/feature/projects/updater"
 	"starling.dev/starling/feature/volumes"
-	"starling.dev/starling/feature/volumes/backups"
 	"starling.dev/starling/kinds/project/fork"
 )
 
@@ -56,7 +55,7 @@ func (s *Server) copyForFork(ctx context.Context, key api.Key, req *apiv1.TakeSn
 	into := api.Key{Kind: key.Kind, Namespace: req.GetFork(), Name: key.Name}
 	out = &apiv1.VolumeSnapshot{}
 	if req.GetFromBackup() {
-		out, err = backups.ForFork(ctx, s.cfg.Volumes, key, into, req)
+		out, err = volumes.BackupsForFork(ctx, s.cfg.Volumes, key, into, req)
 	} else if req.GetTag() != "" {
 		kept, failed := volumes.ForkSnapshot(ctx, s.cfg.Volumes, key, into, req.GetTag())
 		out.Name, out.TimeMs, err = kept.Name, kept.Time.UnixMilli(), failed

@@ -10,12 +10,12 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 )
 
 // The servers have no core, so a call that passed the gate would not get this answer.
 func TestTheGateStandsBeforeEveryCall(t *testing.T) {
-	for caller, s := range map[access.Callers]*Server{access.Person: {}, access.Manager: {forMachines: true}} {
+	for caller, s := range map[auth.Callers]*Server{auth.Person: {}, auth.Manager: {forMachines: true}} {
 		host := httptest.NewUnstartedServer(s.Handler())
 		host.EnableHTTP2 = true
 		host.StartTLS()
@@ -26,7 +26,7 @@ func TestTheGateStandsBeforeEveryCall(t *testing.T) {
 		for i := range methods.Len() {
 			m := methods.Get(i)
 			procedure := "/" + apiv1connect.StarlingName + "/" + string(m.Name())
-			if access.Check(caller, procedure) == nil {
+			if auth.Check(caller, procedure) == nil {
 				continue
 			}
 

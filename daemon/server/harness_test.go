@@ -15,9 +15,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/daemon/placed/known"
+	"starling.dev/starling/daemon/placed"
 	"starling.dev/starling/daemon/server"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/containers/imagestore"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/kinds"
@@ -75,7 +75,7 @@ func newMachine(t *testing.T) *machine {
 }
 
 func (m *machine) known(ctx context.Context, key api.Key) (k volumes.Known) {
-	_ = m.rig.Driver.Query(ctx, func(c *peer.Core) { k = known.Volume(c, key) }) // after an error, nothing is known
+	_ = m.rig.Driver.Query(ctx, func(c *peer.Core) { k = placed.KnownVolume(c, key) }) // after an error, nothing is known
 	return k
 }
 
@@ -110,14 +110,14 @@ func (m *machine) user(name string, roles ...identity.Role) user {
 }
 
 func (m *machine) as(who identity.User) user {
-	return m.calledBy(access.Caller{Kind: access.User, User: who, Users: &identity.Users{}})
+	return m.calledBy(auth.Caller{Kind: auth.User, User: who, Users: &identity.Users{}})
 }
 
-func (m *machine) calledBy(caller access.Caller) user {
-	gate := access.Gate{
-		Identify: func(context.Context) (access.Caller, error) { return caller, nil },
+func (m *machine) calledBy(caller auth.Caller) user {
+	gate := auth.Gate{
+		Identify: func(context.Context) (auth.Caller, error) { return caller, nil },
 		Refuse:   func(err error) error { return connect.NewError(connect.CodePermissionDenied, err) },
-		Journal:  access.NewJournal(slog.New(slog.DiscardHandler), time.Now),
+		Journal:  auth.NewJournal(slog.New(slog.DiscardHandler), time.Now),
 	}
 	mux := http.NewServeMux()
 	mux.Handle(apiv1connect.NewStarlingHandler(m.server, connect.WithInterceptors(gate)))

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/diagnose"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/projects/snapshots"
@@ -20,10 +20,10 @@ import (
 // History lists changes and their authors.
 func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error) {
 	out := &apiv1.HistoryResponse{Audit: req.GetAudit()}
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	authors, err := authorsOf(req)
 	if err == nil && out.Audit {
-		err = s.read(ctx, func(c *peer.Core) *api.Error { return trail.MayRead(ctx, c, key) })
+		err = s.read(ctx, func(c *peer.Core) *api.Error { return auth.MayReadTrail(ctx, c, key) })
 	}
 	if err != nil {
 		return nil, err
@@ -37,9 +37,9 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		out.View = sources.View(c)
 		if out.Audit {
-			out.Entries = trail.Entries(ctx, c, req, r.entries)
+			out.Entries = auth.TrailEntries(ctx, c, req, r.entries)
 		} else {
-			out.Entries = append(r.entries, trail.Removals(c, req)...)
+			out.Entries = append(r.entries, auth.Removals(c, req)...)
 		}
 		if key.Name != "" && len(out.Entries) == 0 && len(c.Incarnations(key)) == 0 {
 			return diagnose.NoSuch(c, key)
@@ -74,7 +74,7 @@ type objectHistory struct {
 }
 
 func (r *historyRead) begin(c *peer.Core) int {
-	r.keys, r.entries = []api.Key{wire.KeyOf(r.req.GetKey())}, nil
+	r.keys, r.entries = []api.Key{rpc.KeyOf(r.req.GetKey())}, nil
 	if of := r.keys[0]; of.Name == "" {
 		isOutside := func(key api.Key) bool {
 			return of.Namespace != "" && key.Namespace != of.Namespace && !r.req.GetAudit()

@@ -11,7 +11,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/feature/containers/imagestore"
@@ -36,12 +36,12 @@ func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest,
 	w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error { return out.Send(&apiv1.ImageChunk{Data: b}) }), apiv1.ChunkSize)
 	err := images.Export(ctx, req.GetRef(), w)
 	if known, ok := errors.AsType[*lifecycle.Error](err); ok && known.Code == api.ImageNotFound {
-		return wire.Error(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
+		return rpc.Error(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
 	}
 	if err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
-	return wire.Error(w.Flush())
+	return rpc.Error(w.Flush())
 }
 
 // Images lists the images of all reachable machines. A member that asks gets those of this machine only.
@@ -58,7 +58,7 @@ func (s *Server) Images(ctx context.Context, _ *apiv1.ImagesRequest) (*apiv1.Ima
 	list, err := s.cfg.Runtime.List(ctx)
 	done()
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	out.Images = append(out.Images, imagesTo(self, list)...)
 	slices.SortFunc(out.Images, func(a, b *apiv1.Image) int {
@@ -79,7 +79,7 @@ func imagesTo(machine string, list []imagestore.Image) []*apiv1.Image {
 func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 	list, err := s.cfg.Runtime.Import(ctx, apiv1.ReadChunks(in))
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	for _, image := range list {
 		s.trail.After(ctx, audit.Record{Action: "image load", Detail: image.Ref + " " + image.Digest})
@@ -95,7 +95,7 @@ func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.C
 func (s *Server) RemoveImages(ctx context.Context, req *apiv1.RemoveImagesRequest) (*apiv1.ImagesResponse, error) {
 	gone, err := s.removeImages(ctx, req.GetRefs())
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	for _, image := range gone {
 		s.trail.After(ctx, audit.Record{Action: "image rm", Detail: image.Ref + " " + image.Digest})

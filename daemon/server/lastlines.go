@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
-	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/peer"
 )
@@ -20,7 +19,7 @@ const linesWithin = rpc.ConnectTime + time.Second
 func (s *Server) lastLines(ctx context.Context, req *apiv1.StatusRequest) (lines []string) {
 	ctx, cancel := context.WithTimeout(ctx, linesWithin)
 	defer cancel()
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	var containers []string
 	if err := s.read(ctx, func(c *peer.Core) *api.Error {
 		if seen, ok := c.See(key); ok && seen.Kind.Table.HasContainers {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	"starling.dev/starling/feature/diagnose"
 	"starling.dev/starling/feature/logs"
 	"starling.dev/starling/peer"
@@ -43,7 +43,7 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (sou
 
 // enter is like locate, for a caller who gets access to the pod's processes, files or ports.
 func (s *Server) enter(ctx context.Context, key api.Key, container string) (sources.Place, error) {
-	if err := s.checkReach(ctx, wire.KeyTo(key)); err != nil {
+	if err := s.checkReach(ctx, rpc.KeyTo(key)); err != nil {
 		return sources.Place{}, err
 	}
 	return s.locate(ctx, key, container)

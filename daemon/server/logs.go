@@ -6,7 +6,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/logs"
 	"starling.dev/starling/peer"
@@ -33,25 +33,25 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 	}
 
 	if req.GetFollow() && isStopping(ctx) { // the caller must not take this for the end of the log
-		return wire.Error(api.Errorf(api.MachineUnreachable, "the peer has stopped"))
+		return rpc.Error(api.Errorf(api.MachineUnreachable, "the peer has stopped"))
 	}
 	if ctx.Err() != nil && req.GetFollow() {
 		return nil
 	}
-	return wire.Error(err)
+	return rpc.Error(err)
 }
 
 // admitRaw treats a request for raw output as one to reveal the secrets that it may show. A merged one may show any of its namespace.
 func (s *Server) admitRaw(ctx context.Context, key api.Key, merged bool) error {
 	var keys []*apiv1.Key
 	if key.Kind != "" {
-		keys = append(keys, wire.KeyTo(key))
+		keys = append(keys, rpc.KeyTo(key))
 	}
 
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		for _, other := range c.Keys() {
 			if merged && other.Namespace == key.Namespace && c.Catalog().Table(other.Kind).Sealed {
-				keys = append(keys, wire.KeyTo(other))
+				keys = append(keys, rpc.KeyTo(other))
 			}
 		}
 		return nil

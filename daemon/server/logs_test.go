@@ -13,8 +13,8 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/feature/logs/clusterlogs"
 	"starling.dev/starling/feature/logs/logtest"
+	"starling.dev/starling/feature/logs/podlogs"
 )
 
 // interrupted is a server that is told to stop during each call for logs.
@@ -39,7 +39,7 @@ func TestAFollowedLogDoesNotEndSilentlyWithItsPeer(t *testing.T) {
 	go func() { served <- Serve(ctx, l, handler) }()
 
 	other := apiv1connect.NewStarlingClient(http.DefaultClient, "http://"+l.Addr().String())
-	err = clusterlogs.Pass(t.Context(), other, &apiv1.LogsRequest{All: true, Follow: true}, nil)
+	err = podlogs.Pass(t.Context(), other, &apiv1.LogsRequest{All: true, Follow: true}, nil)
 	if connect.CodeOf(err) != connect.CodeUnavailable {
 		t.Errorf("got %v", err)
 	}

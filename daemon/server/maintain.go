@@ -7,7 +7,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/peer"
@@ -23,25 +23,25 @@ type Releases interface {
 // LoadRelease verifies the archive of a release, and keeps it for an upgrade.
 func (s *Server) LoadRelease(_ context.Context, in *connect.ClientStream[apiv1.Chunk]) (*apiv1.Release, error) {
 	added, err := s.cfg.Releases.Add(apiv1.ReadChunks(in))
-	return added, wire.Error(err)
+	return added, rpc.Error(err)
 }
 
 // ExportRelease sends the archive of a release to another machine.
 func (s *Server) ExportRelease(_ context.Context, req *apiv1.Release, out *connect.ServerStream[apiv1.Chunk]) error {
 	archive, err := s.cfg.Releases.Open(req)
 	if err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
 	defer archive.Close()
-	return wire.Error(apiv1.CopyChunks(out.Send, archive))
+	return rpc.Error(apiv1.CopyChunks(out.Send, archive))
 }
 
 // Backup sends the cluster's state, with this machine's keys.
 func (s *Server) Backup(ctx context.Context, _ *apiv1.BackupRequest, out *connect.ServerStream[apiv1.Chunk]) error {
 	if err := s.trail.Before(ctx, audit.Record{Action: "backup"}); err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
-	return wire.Error(apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Backup(ctx, w) }))
+	return rpc.Error(apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Backup(ctx, w) }))
 }
 
 // Health checks this machine, its pods, and its connections to the other machines.

@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/maintenance"
 )
@@ -12,7 +12,7 @@ import (
 func (s *Server) AwaitMaintenance(ctx context.Context, req *apiv1.AwaitMaintenanceRequest) (*apiv1.AwaitMaintenanceResponse, error) {
 	here := maintenance.Machine{Read: s.read, Enforce: s.cfg.EnforceMaintenance}
 	if s.forMachines {
-		return &apiv1.AwaitMaintenanceResponse{}, wire.Error(here.Await(ctx, req))
+		return &apiv1.AwaitMaintenanceResponse{}, rpc.Error(here.Await(ctx, req))
 	}
 
 	return maintenance.Confirm(ctx, s.read, req, func(ctx context.Context, machine string) error {

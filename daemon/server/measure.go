@@ -6,7 +6,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/telemetry"
 )
 
@@ -22,7 +22,7 @@ func (s *Server) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1
 
 // Series returns the history of an object, summed over the machines that answer.
 func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.SeriesResponse, error) {
-	return s.measurements.Series(ctx, req, access.CallerOf(ctx).Has(access.Need{Right: access.Read}))
+	return s.measurements.Series(ctx, req, auth.CallerOf(ctx).Has(auth.Need{Right: auth.Read}))
 }
 
 // Latencies is a [Network] that knows the round trips between machines. Those from this machine are measured.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/diagnose/observe"
 	"starling.dev/starling/peer"
@@ -51,7 +51,7 @@ func (s *Server) AnnounceStop(ctx context.Context, shutdown bool) {
 func (s *Server) Observe(ctx context.Context, req *apiv1.ObserveRequest) (*apiv1.Observations, error) {
 	id, err := callerID(ctx)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 
 	var name string

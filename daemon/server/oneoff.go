@@ -5,10 +5,10 @@ import (
 
 	"connectrpc.com/connect"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/oneoff"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer/audit"
 )
 
@@ -21,16 +21,16 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 	start := first.GetStart()
 	author, fault := s.authors.Of(ctx, start.GetAuthor())
 	if fault != nil {
-		return wire.Error(fault)
+		return rpc.Error(fault)
 	}
 
-	app := wire.KeyOf(start.GetKey())
+	app := rpc.KeyOf(start.GetKey())
 	pod, err := s.oneOffs.Plan(ctx, oneoff.Request{App: app, Container: start.GetContainer(), Volumes: start.GetVolumes()})
 	if err != nil {
 		return err
 	}
 	if err := s.trail.Before(ctx, audit.Of("run", app, describeOneOff(start, pod))); err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
 
 	return s.oneOffs.Hold(ctx, author, pod, func() error {
@@ -38,7 +38,7 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 		if err != nil {
 			return err
 		}
-		start.Key, start.Container = wire.KeyTo(pod.Key), pod.Container
+		start.Key, start.Container = rpc.KeyTo(pod.Key), pod.Container
 		if err := stream.Send(&apiv1.ExecOutput{Pod: start.GetKey(), Unmounted: pod.Unmounted}); err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 
 // describeOneOff returns the detail of a command's record in the audit trail.
 func describeOneOff(start *apiv1.ExecStart, pod oneoff.Pod) string {
-	detail := trail.ProgramOf(start.GetArgs()) + " in container " + pod.Container + " of " + pod.Key.String()
+	detail := auth.ProgramOf(start.GetArgs()) + " in container " + pod.Container + " of " + pod.Key.String()
 	if start.GetVolumes() {
 		detail += ", with volumes"
 	}

@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/diagnose/observe"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 )
 
@@ -36,7 +36,7 @@ func (s *Server) Overview(ctx context.Context, _ *apiv1.OverviewRequest, out *co
 			return err
 		}
 
-		wake.After(ctx, max(overviewPause, overviewRest*time.Since(began)))
+		syncs.After(ctx, max(overviewPause, overviewRest*time.Since(began)))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -7,29 +7,25 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/changes"
-	"starling.dev/starling/daemon/server/changes/secrets"
 	"starling.dev/starling/daemon/server/machines"
 	"starling.dev/starling/feature/auth/users"
 	"starling.dev/starling/feature/diagnose"
-	"starling.dev/starling/feature/diagnose/inquiry"
 	"starling.dev/starling/feature/diagnose/observe"
-	"starling.dev/starling/feature/diagnose/tunnels"
-	"starling.dev/starling/feature/diagnose/zones"
-	"starling.dev/starling/feature/logs/clusterlogs"
+	"starling.dev/starling/feature/logs/podlogs"
 	"starling.dev/starling/feature/projects/snapshots"
 	"starling.dev/starling/feature/telemetry/gather"
 )
 
 // parts are the subjects that the handlers call. They keep no state of their own.
 type parts struct {
-	singleLog    clusterlogs.Single
-	mergedLogs   clusterlogs.Merged
+	singleLog    podlogs.Single
+	mergedLogs   podlogs.Merged
 	measurements gather.Cluster
 	inspector    diagnose.Inspector
-	secrets      secrets.Checker
+	secrets      changes.SecretChecker
 	changes      changes.Writer
 	restorer     snapshots.Restorer
-	losses       inquiry.Planner
+	losses       diagnose.LossPlanner
 	roster       machines.Roster
 	enabler      users.Enabler
 }
@@ -39,8 +35,8 @@ type parts struct {
 func (s *Server) assemble() *Server {
 	cfg := s.cfg
 
-	s.singleLog = clusterlogs.Single{Runtime: cfg.Runtime, Own: cfg.Logs, Locate: s.locate, Untrusted: s.callers.isUntrusted}
-	s.mergedLogs = clusterlogs.Merged{
+	s.singleLog = podlogs.Single{Runtime: cfg.Runtime, Own: cfg.Logs, Locate: s.locate, Untrusted: s.callers.isUntrusted}
+	s.mergedLogs = podlogs.Merged{
 		Read: s.read, Own: cfg.Logs, Client: s.memberClient, OnMember: s.callers.onMember, NoSuch: diagnose.NoSuch,
 	}
 
@@ -50,7 +46,7 @@ func (s *Server) assemble() *Server {
 	}
 	s.inspector = s.newInspector()
 
-	s.secrets = secrets.Checker{Read: s.read, Vault: cfg.Vault, Self: s.self, Client: s.memberClient, Alone: s.forMachines}
+	s.secrets = changes.SecretChecker{Read: s.read, Vault: cfg.Vault, Self: s.self, Client: s.memberClient, Alone: s.forMachines}
 	s.changes = changes.Writer{
 		Core: cfg.Driver, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges, Trail: s.trail, Secrets: s.secrets,
 		Read: s.read, Snapshots: snapshots.Taker{TakeOn: s.takeSnapshotOn, DiscardOn: s.discardData}, Volumes: s.Volumes, Warn: cfg.Warn,
@@ -58,7 +54,7 @@ func (s *Server) assemble() *Server {
 	}
 
 	s.restorer = snapshots.Restorer{Read: s.read, Privileges: s.privileges, Volumes: s.Volumes}
-	s.losses = inquiry.Planner{
+	s.losses = diagnose.LossPlanner{
 		Read: s.read, Images: s.Images, Volumes: s.Volumes, CheckSecret: s.secrets.Check, Findings: s.board.All,
 		Refresh: func(ctx context.Context) error { return s.board.Refresh(ctx, observe.Scope{}) },
 	}
@@ -69,7 +65,7 @@ func (s *Server) assemble() *Server {
 	}
 	s.enabler = users.Enabler{
 		Read: s.read, Core: cfg.Driver, Trail: s.trail, Key: cfg.Key, Self: s.self, Client: s.memberClient, Alone: s.forMachines,
-		Trust: cfg.Trust, Caller: callerID, Describe: s.changedUser, Patience: secrets.ConfirmTime,
+		Trust: cfg.Trust, Caller: callerID, Describe: s.changedUser, Patience: changes.ConfirmTime,
 	}
 	return s
 }
@@ -88,8 +84,8 @@ func (s *Server) newInspector() diagnose.Inspector {
 	n := diagnose.Inspector{
 		Read: s.read, Board: s.board, Unsaved: s.cfg.Driver.Unsaved, Untrusted: s.callers.isUntrusted,
 		Knocker: diagnose.Knocker{Ping: s.cfg.Ping, Elsewhere: s.cfg.Elsewhere},
-		Tunnels: tunnels.Checker{Read: s.read, Ask: s.tunnelsOf},
-		Zones:   zones.Advisor{Read: s.read, RoundTrips: s.RoundTrips},
+		Tunnels: diagnose.TunnelChecker{Read: s.read, Ask: s.tunnelsOf},
+		Zones:   diagnose.ZoneAdvisor{Read: s.read, RoundTrips: s.RoundTrips},
 		Value: func(key api.Key, ref string) (string, bool) {
 			item, held := s.cfg.Vault.Get(key, ref)
 			return item.Value(), held

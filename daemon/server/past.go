@@ -4,25 +4,25 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/feature/diagnose"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/admit/revisions"
+	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/sources"
 )
 
 // statusAt returns the state of an object's steps at the end of a run.
 func (s *Server) statusAt(ctx context.Context, key api.Key, when string) (*apiv1.StatusResponse, error) {
 	out := &apiv1.StatusResponse{}
-	var r revisions.Run
+	var r admit.RevisionRun
 	if err := s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = sources.View(c)
 		o, fault := newest(c, key)
 		if fault == nil {
-			r, fault = revisions.RunOf(key, o, when)
+			r, fault = admit.RevisionRunOf(key, o, when)
 		}
 		return fault
 	}); err != nil {
@@ -30,10 +30,10 @@ func (s *Server) statusAt(ctx context.Context, key api.Key, when string) (*apiv1
 	}
 	seen, err := s.cfg.Driver.SeeAt(ctx, key, r.Until)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	if seen.Object == nil {
-		return nil, wire.Error(api.Errorf(api.NotFound, "%s: the log on %s has no data for %s", key, out.View.GetMachine(), when))
+		return nil, rpc.Error(api.Errorf(api.NotFound, "%s: the log on %s has no data for %s", key, out.View.GetMachine(), when))
 	}
 	out.FromMs, out.Objects = r.From, []*apiv1.ObjectState{present.State(seen)}
 	return out, nil

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/changes"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
@@ -24,14 +24,14 @@ import (
 func (s *Server) Judge(ctx context.Context, req *apiv1.JudgeRequest) (*apiv1.JudgeResponse, error) {
 	rollout := projects.Rollout{Set: req.GetChangeSet(), Revs: map[api.Key]string{}}
 	for _, o := range req.GetOutcomes() {
-		rollout.Revs[wire.KeyOf(o.GetKey())] = o.GetRev()
+		rollout.Revs[rpc.KeyOf(o.GetKey())] = o.GetRev()
 	}
 	for _, key := range req.GetWorkloads() {
-		rollout.Workloads = append(rollout.Workloads, wire.KeyOf(key))
+		rollout.Workloads = append(rollout.Workloads, rpc.KeyOf(key))
 	}
 	for _, key := range slices.AppendSeq(slices.Clone(rollout.Workloads), maps.Keys(rollout.Revs)) {
-		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Read, key)); fault != nil {
-			return nil, wire.Error(fault)
+		if fault := auth.CallerOf(ctx).May(auth.NeedFor(auth.Read, key)); fault != nil {
+			return nil, rpc.Error(fault)
 		}
 	}
 
@@ -50,7 +50,7 @@ func (s *Server) Judge(ctx context.Context, req *apiv1.JudgeRequest) (*apiv1.Jud
 
 	out := &apiv1.JudgeResponse{State: string(v.State), Reason: v.Reason}
 	if v.Object != (api.Key{}) {
-		out.Object = wire.KeyTo(v.Object)
+		out.Object = rpc.KeyTo(v.Object)
 	}
 	return out, err
 }
@@ -113,7 +113,7 @@ func revisionToEnd(ctx context.Context, c *peer.Core, set string) (projects.Revi
 		return r, audit.Record{}, fault
 	}
 	for _, key := range r.Keys() {
-		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Change, key)); fault != nil {
+		if fault := auth.CallerOf(ctx).May(auth.NeedFor(auth.Change, key)); fault != nil {
 			return r, audit.Record{}, fault
 		}
 	}
@@ -132,7 +132,7 @@ func revisionsOf(ctx context.Context, c *peer.Core, key api.Key, entries []*apiv
 
 	outcomes := projects.Outcomes(c, revisions)
 	for i, o := range outcomes {
-		if o.Failure != "" && o.Namespace != key.Namespace && !access.CallerOf(ctx).Has(access.Need{Right: access.Read}) {
+		if o.Failure != "" && o.Namespace != key.Namespace && !auth.CallerOf(ctx).Has(auth.Need{Right: auth.Read}) {
 			outcomes[i].Failure = "its change set has changed other projects too"
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer"
 )
 
@@ -26,7 +26,7 @@ func (s *Server) refuseOnMember(ctx context.Context, action string) error {
 }
 
 // peopleGate returns the gate for a kind of people. On a member, it also refuses the calls that only a manager can serve.
-func (s *Server) peopleGate(kind access.Callers) access.Gate {
+func (s *Server) peopleGate(kind auth.Callers) auth.Gate {
 	gate := s.callers.gate(kind)
 	gate.NeedManager = func(ctx context.Context, action string) error { return s.refuseOnMember(ctx, action) }
 	return gate

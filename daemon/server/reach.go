@@ -11,11 +11,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
-	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/server/untrusted"
 	"starling.dev/starling/feature/telemetry"
 )
 
@@ -63,7 +61,7 @@ func (c briefClient) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*a
 
 func (s *Server) memberClient(id crdt.MachineID, machine string) apiv1connect.StarlingClient {
 	if s.callers.isUntrusted(machine) {
-		return clientWith(s.cfg.Members.HTTPClient(id), machine, untrusted.Confine(machine), reach(machine))
+		return clientWith(s.cfg.Members.HTTPClient(id), machine, confineAnswers(machine), reach(machine))
 	}
 	return NewMemberClient(s.cfg.Members.HTTPClient(id), machine)
 }
@@ -80,9 +78,9 @@ func (m reach) fault(ctx context.Context, err error) error {
 	case rpc.LacksCall(said):
 		return connect.NewError(said.Code(), fmt.Errorf("machine %s runs an older release, which lacks this call; run `peer upgrade`", string(m)))
 	case ctx.Err() != nil:
-		return wire.Error(api.Errorf(api.MachineUnreachable, "machine %s did not answer in time", string(m)))
+		return rpc.Error(api.Errorf(api.MachineUnreachable, "machine %s did not answer in time", string(m)))
 	}
-	return wire.Error(api.Errorf(api.MachineUnreachable, "machine %s can't be reached: %w", string(m), said.Unwrap()))
+	return rpc.Error(api.Errorf(api.MachineUnreachable, "machine %s can't be reached: %w", string(m), said.Unwrap()))
 }
 
 // WrapUnary implements connect.Interceptor.
@@ -116,7 +114,7 @@ type reaching struct {
 func (r reaching) Receive(msg any) error {
 	err := r.StreamingClientConn.Receive(msg)
 	if r.brokeOff(err) {
-		return wire.Error(api.Errorf(api.MachineUnreachable, "the connection to machine %s was lost", string(r.m)))
+		return rpc.Error(api.Errorf(api.MachineUnreachable, "the connection to machine %s was lost", string(r.m)))
 	}
 	return r.m.fault(r.ctx, err)
 }

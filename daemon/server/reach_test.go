@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/logs/clusterlogs"
+	"starling.dev/starling/feature/logs/podlogs"
 )
 
 // Connection errors name the machine. Errors that the machine returns are passed on unchanged.
@@ -56,7 +56,7 @@ func TestAStreamThatBreaksOffSaysThatTheConnectionWasLost(t *testing.T) {
 		defer machine.Close()
 
 		name := machine.Listener.Addr().String()
-		err := clusterlogs.Pass(t.Context(), NewMemberClient(machine.Client(), name), &apiv1.LogsRequest{}, nil)
+		err := podlogs.Pass(t.Context(), NewMemberClient(machine.Client(), name), &apiv1.LogsRequest{}, nil)
 		if want := "the connection to machine " + name + " was lost"; err == nil || rpc.Message(err) != want {
 			t.Errorf("after %q, got %v, want %q", sent, err, want)
 		} else if code := api.CodeOf(err); code != api.MachineUnreachable {

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/feature/diagnose"
@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/feature/diagnose/observe"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/admit/revisions"
+	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/sources"
 )
@@ -38,7 +38,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 	}
 	if len(paths) > maxPaths {
 		const format = "the request has %d paths; give at most %d, or none for all fields"
-		return nil, wire.Error(api.Errorf(api.Invalid, format, len(paths), maxPaths))
+		return nil, rpc.Error(api.Errorf(api.Invalid, format, len(paths), maxPaths))
 	}
 
 	out := &apiv1.GetResponse{}
@@ -113,7 +113,7 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	if fault != nil {
 		return nil, fault
 	}
-	revs, fault := revisions.At(key, o, when)
+	revs, fault := admit.RevisionAt(key, o, when)
 	if fault != nil {
 		return nil, fault
 	}
@@ -121,12 +121,12 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	if err != nil {
 		return nil, api.Errorf(api.NotFound, "%s: %w", key, err)
 	}
-	return &apiv1.Object{Key: wire.KeyTo(key), Rev: o.RevName(revs...), Fields: spec, Status: rollback.TiesLeftBy(o)}, nil
+	return &apiv1.Object{Key: rpc.KeyTo(key), Rev: o.RevName(revs...), Fields: spec, Status: rollback.TiesLeftBy(o)}, nil
 }
 
 // Status returns the state of each step of the selected objects, and their findings.
 func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	if req.GetAt() != "" {
 		return s.statusAt(ctx, key, req.GetAt())
 	}
@@ -165,10 +165,10 @@ func (s *Server) withNet(ctx context.Context, req *apiv1.StatusRequest, out *api
 			out.Net = theirs.GetNet()
 			return out, nil
 		}
-		return theirs, wire.Error(err)
+		return theirs, rpc.Error(err)
 	}
 	out.Net, err = s.cfg.Network.State(ctx)
-	return out, wire.Error(err)
+	return out, rpc.Error(err)
 }
 
 // authorsOf returns the author selector of a request.
@@ -178,7 +178,7 @@ func authorsOf(req interface {
 }) (api.Authors, error) {
 	a := api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
 	if err := a.Check(); err != nil {
-		return a, wire.Error(api.Errorf(api.SpecInvalid, "%w", err))
+		return a, rpc.Error(api.Errorf(api.SpecInvalid, "%w", err))
 	}
 	return a, nil
 }

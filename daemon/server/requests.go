@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -11,7 +11,7 @@ import (
 func (s *Server) AwaitRequests(ctx context.Context, req *apiv1.AwaitRequestsRequest) (*apiv1.AwaitRequestsResponse, error) {
 	if s.cfg.AwaitRequests != nil {
 		if err := s.cfg.AwaitRequests(ctx, req.GetPodId()); err != nil {
-			return nil, wire.Error(err)
+			return nil, rpc.Error(err)
 		}
 	}
 	return &apiv1.AwaitRequestsResponse{}, nil

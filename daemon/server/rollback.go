@@ -7,12 +7,12 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/changes"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
@@ -49,14 +49,14 @@ func rollbackOf(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (
 	if set := req.GetChangeSet(); set != "" {
 		var only []api.Key
 		for _, key := range req.GetOnly() {
-			only = append(only, wire.KeyOf(key))
+			only = append(only, rpc.KeyOf(key))
 		}
 		return rollback.OfSet(c, set, only)
 	}
 
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	if key.Kind == "" && key.Name == "" && key.Namespace != "" {
-		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Change, key)); fault != nil {
+		if fault := auth.CallerOf(ctx).May(auth.NeedFor(auth.Change, key)); fault != nil {
 			return rollback.Change{}, fault
 		}
 		return projects.Restore(c, key.Namespace, req.GetTo())
@@ -81,7 +81,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 	}
 	out.Applied.Warnings = append(out.Applied.Warnings, change.Warnings...)
 	out.Applied.Outcomes = slices.DeleteFunc(out.Applied.Outcomes, func(o *apiv1.Outcome) bool {
-		return !slices.ContainsFunc(out.Specs, func(spec *apiv1.Outcome) bool { return wire.KeyOf(spec.GetKey()) == wire.KeyOf(o.GetKey()) })
+		return !slices.ContainsFunc(out.Specs, func(spec *apiv1.Outcome) bool { return rpc.KeyOf(spec.GetKey()) == rpc.KeyOf(o.GetKey()) })
 	})
 	return out, nil
 }
@@ -89,7 +89,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 // nameRestored adds to the outcomes of a rollback which revisions are back, and what that has changed.
 func (s *Server) nameRestored(ctx context.Context, outcomes []*apiv1.Outcome, edits []peer.Edit) {
 	for _, out := range outcomes {
-		key := wire.KeyOf(out.GetKey())
+		key := rpc.KeyOf(out.GetKey())
 		i := slices.IndexFunc(edits, func(e peer.Edit) bool { return e.Key == key && e.Restores > 0 })
 		if i < 0 || out.GetResult() == "unchanged" {
 			continue

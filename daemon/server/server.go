@@ -15,15 +15,13 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/daemon/server/cache"
 	"starling.dev/starling/daemon/server/changes/turns"
 	"starling.dev/starling/daemon/server/oneoff"
-	"starling.dev/starling/feature/auth/access"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/containers/imagestore"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/diagnose/observe"
@@ -131,16 +129,16 @@ type Server struct {
 	apiv1connect.UnimplementedStarlingHandler
 	parts
 	cfg        Config
-	answers    *cache.Objects
+	answers    *objectCache
 	board      *observe.Board
 	callers    callers
-	authors    access.Authors
-	privileges *access.Privileges
-	trail      *trail.Trail
+	authors    auth.Authors
+	privileges *auth.Privileges
+	trail      *auth.Trail
 	oneOffs    *oneoff.Pods
 	turns      *turns.Turns
 	// weakPoints is the answer that each `peer status` asks for.
-	weakPoints *cache.Slow[*apiv1.PlanLossResponse]
+	weakPoints *slowCache[*apiv1.PlanLossResponse]
 	// forMachines says that the callers are other machines, of either rank, not people.
 	forMachines bool
 }
@@ -150,10 +148,10 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Driver == nil || cfg.Runtime == nil || cfg.Network == nil || cfg.Members == nil || cfg.Addresses == nil || cfg.Logger == nil {
 		return nil, errors.New("configure server: every field is required")
 	}
-	s := &Server{cfg: cfg, answers: &cache.Objects{}, weakPoints: &cache.Slow[*apiv1.PlanLossResponse]{}}
-	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now)}
-	s.authors, s.privileges = access.Authors{Trust: cfg.Trust, Self: s.self}, &access.Privileges{}
-	s.trail = trail.New(s.authors, cfg.Driver.Write, cfg.Logger)
+	s := &Server{cfg: cfg, answers: &objectCache{}, weakPoints: &slowCache[*apiv1.PlanLossResponse]{}}
+	s.callers = callers{trust: cfg.Trust, self: s.self, journal: auth.NewJournal(cfg.Logger, time.Now)}
+	s.authors, s.privileges = auth.Authors{Trust: cfg.Trust, Self: s.self}, &auth.Privileges{}
+	s.trail = auth.NewTrail(s.authors, cfg.Driver.Write, cfg.Logger)
 	s.oneOffs = &oneoff.Pods{Read: s.read, Write: cfg.Driver.Write, Privileges: s.privileges, Log: cfg.Logger}
 	s.turns = &turns.Turns{Read: s.read, Turned: cfg.Driver.Turned, Open: s.openTurn}
 	s.board = s.newBoard()
@@ -207,24 +205,24 @@ const minCompressed = 1 << 10
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	if s.forMachines {
-		gate := connect.WithInterceptors(s.callers.gate(access.Machines))
+		gate := connect.WithInterceptors(s.callers.gate(auth.Machines))
 		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest), connect.WithCompressMinBytes(minCompressed)))
 		return withRequest(mux)
 	}
-	return s.peopleHandler(s.peopleGate(access.Person))
+	return s.peopleHandler(s.peopleGate(auth.Person))
 }
 
 // UserHandler returns the handler for the connections of a [login.Door], and for those of pods. A request is decoded before its
 // rights can be checked, so none is compressed, and only those who may change something can send large ones.
 func UserHandler(s *Server) http.Handler {
-	gate, plain := s.peopleGate(access.User), connect.WithCompression("gzip", nil, nil)
+	gate, plain := s.peopleGate(auth.User), connect.WithCompression("gzip", nil, nil)
 	// Each takes 200 kB, and most machines get no such request.
 	small := sync.OnceValue(func() http.Handler { return s.peopleHandler(gate, plain, connect.WithReadMaxBytes(maxReadersRequest)) })
 	large := sync.OnceValue(func() http.Handler { return s.peopleHandler(gate, plain, connect.WithReadMaxBytes(maxWritersRequest)) })
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		caller, err := gate.Identify(r.Context())
-		if err == nil && caller.Has(access.Need{Right: access.Change, Namespace: access.AnyNamespace}) {
+		if err == nil && caller.Has(auth.Need{Right: auth.Change, Namespace: auth.AnyNamespace}) {
 			large().ServeHTTP(w, r)
 		} else {
 			small().ServeHTTP(w, r)
@@ -232,8 +230,8 @@ func UserHandler(s *Server) http.Handler {
 	})
 }
 
-func (s *Server) peopleHandler(gate access.Gate, options ...connect.HandlerOption) http.Handler {
-	readsAll := func(*http.Request) access.Need { return access.Need{Right: access.Read} }
+func (s *Server) peopleHandler(gate auth.Gate, options ...connect.HandlerOption) http.Handler {
+	readsAll := func(*http.Request) auth.Need { return auth.Need{Right: auth.Read} }
 	forbid := func(w http.ResponseWriter, err error) { http.Error(w, err.Error(), http.StatusForbidden) }
 
 	mux := http.NewServeMux()
@@ -248,10 +246,10 @@ func (s *Server) peopleHandler(gate access.Gate, options ...connect.HandlerOptio
 func (s *Server) read(ctx context.Context, do func(*peer.Core) *api.Error) error {
 	var fault *api.Error
 	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { fault = do(c) }); err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
 	if fault != nil {
-		return wire.Error(fault)
+		return rpc.Error(fault)
 	}
 	return nil
 }

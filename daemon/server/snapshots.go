@@ -3,26 +3,26 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/volumes"
 )
 
 // TakeSnapshot takes a snapshot of a volume whose home is this machine, or says what that would cost.
 func (s *Server) TakeSnapshot(ctx context.Context, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error) {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	if req.GetFork() != "" {
 		out, err := s.copyForFork(ctx, key, req)
-		return out, wire.Error(err)
+		return out, rpc.Error(err)
 	}
 	if req.GetTag() != "" {
 		kept, err := volumes.TakeSnapshot(ctx, s.cfg.Volumes, key, req.GetTag())
-		return &apiv1.VolumeSnapshot{Name: kept.Name, TimeMs: kept.Time.UnixMilli()}, wire.Error(err)
+		return &apiv1.VolumeSnapshot{Name: kept.Name, TimeMs: kept.Time.UnixMilli()}, rpc.Error(err)
 	}
 
 	cost, err := volumes.SnapshotCost(ctx, s.cfg.Volumes, key)
 	out := &apiv1.VolumeSnapshot{Used: cost.Used, Copied: cost.Copied, Needs: cost.Needs, Spare: cost.Spare, Evicts: cost.Evicts}
-	return out, wire.Error(err)
+	return out, rpc.Error(err)
 }
 
 // takeSnapshotOn is like TakeSnapshot, on any machine.

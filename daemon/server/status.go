@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/feature/diagnose"
@@ -30,7 +30,7 @@ type statusRead struct {
 }
 
 func (s *Server) readStatus(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	r := &statusRead{req: req, of: key, listsProblems: key.Kind == "" && key.Name == "" && !s.forMachines}
 	begin := func(c *peer.Core) int {
 		r.explainer, r.keys = s.inspector.Explainer(ctx, c), selected(c, key, "")

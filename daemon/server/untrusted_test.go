@@ -11,7 +11,6 @@ import (
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/daemon/server/untrusted"
 )
 
 // liar is a member that answers in the name of m1.
@@ -43,7 +42,7 @@ func TestAMemberAnswersOnlyForItself(t *testing.T) {
 	_, handler := apiv1connect.NewStarlingHandler(liar{})
 	s := httptest.NewTLSServer(handler)
 	defer s.Close()
-	m2, ctx := clientWith(s.Client(), s.Listener.Addr().String(), untrusted.Confine("m2"), reach("m2")), t.Context()
+	m2, ctx := clientWith(s.Client(), s.Listener.Addr().String(), confineAnswers("m2"), reach("m2")), t.Context()
 
 	volumes, err := m2.Volumes(ctx, &apiv1.VolumesRequest{})
 	if err != nil || volumes.GetData()[0].GetMachine() != "m2" || volumes.GetData()[0].GetKey().GetName() != "db [2J" {

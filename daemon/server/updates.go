@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/changes"
 	"starling.dev/starling/feature/projects"
@@ -15,13 +15,13 @@ import (
 
 // Update gives the containers of a project the images that their tags have now.
 func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.ApplyResponse, error) {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	if key.Namespace == "" || s.cfg.PlanUpdate == nil {
-		return nil, wire.Error(api.Errorf(api.Invalid, "an update needs a project, and a peer that reaches registries"))
+		return nil, rpc.Error(api.Errorf(api.Invalid, "an update needs a project, and a peer that reaches registries"))
 	}
 	change, err := s.cfg.PlanUpdate(ctx, key)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	if len(change.Edits) == 0 {
 		return &apiv1.ApplyResponse{}, nil
@@ -32,7 +32,7 @@ func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.A
 	change.Record.Namespace, change.Record.TrialMs = key.Namespace, req.GetTrialMs()
 	out, err := s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
 	if api.CodeOf(err) == api.Conflict {
-		return nil, wire.Error(api.Errorf(api.Overtaken, "another change of the project came first; nothing was changed. Try again"))
+		return nil, rpc.Error(api.Errorf(api.Overtaken, "another change of the project came first; nothing was changed. Try again"))
 	}
 	return out, err
 }

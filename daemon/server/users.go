@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/auth/users"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/identity"
@@ -27,20 +27,20 @@ func (s *Server) Users(ctx context.Context, _ *apiv1.UsersRequest) (*apiv1.Users
 // ChangeUser creates, changes or removes a user or a token.
 func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (*apiv1.ChangeUserResponse, error) {
 	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
-		return nil, wire.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
+		return nil, rpc.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
 	}
 	by, fault := s.authors.Of(ctx, "")
 	if fault != nil {
-		return nil, wire.Error(fault)
+		return nil, rpc.Error(fault)
 	}
 
 	var tokens []string
 	err := s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) (err error) {
-		tokens, err = users.Change(log, s.cfg.Key, access.CallerOf(ctx), by, req, now)
+		tokens, err = users.Change(log, s.cfg.Key, auth.CallerOf(ctx), by, req, now)
 		return err
 	})
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	s.trail.After(ctx, users.Record(req, tokens...))
 
@@ -56,7 +56,7 @@ func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (
 func (s *Server) changedUser(ctx context.Context, name string) (*apiv1.ChangeUserResponse, error) {
 	addresses, err := s.cfg.Entrances(ctx)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 
 	var out *apiv1.ChangeUserResponse
@@ -70,9 +70,9 @@ func (s *Server) changedUser(ctx context.Context, name string) (*apiv1.ChangeUse
 // Can tells whether a user has a right on an object.
 func (s *Server) Can(ctx context.Context, req *apiv1.CanRequest) (*apiv1.CanResponse, error) {
 	key := api.Key{Kind: req.GetObjectKind(), Namespace: req.GetObjectNamespace(), Name: req.GetObjectName()}
-	right, fault := access.ParseRight(req.GetRight())
+	right, fault := auth.ParseRight(req.GetRight())
 	if fault != nil {
-		return nil, wire.Error(fault)
+		return nil, rpc.Error(fault)
 	}
 
 	var out *apiv1.CanResponse
@@ -86,7 +86,7 @@ func (s *Server) Can(ctx context.Context, req *apiv1.CanRequest) (*apiv1.CanResp
 // EnableUsers adds the first user.
 func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
 	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
-		return nil, wire.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
+		return nil, rpc.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
 	}
 	return s.enabler.Enable(ctx, req)
 }

@@ -7,13 +7,12 @@ import (
 
 	"connectrpc.com/connect"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/feature/projects/snapshots"
 	"starling.dev/starling/feature/volumes"
-	"starling.dev/starling/feature/volumes/backups"
 	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/audit"
@@ -29,11 +28,11 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 	}
 	var points []rollback.Point
 	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { points = rollback.Points(c) }); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	for _, i := range s.cfg.Volumes.List(ctx) {
 		out.Data = append(out.Data, &apiv1.VolumeData{
-			Key: wire.KeyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation,
+			Key: rpc.KeyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation,
 			TimeMs: max(i.Time.UnixMilli(), 0), Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
 			Before: snapshots.ChangeSetAfter(points, self, i),
 		})
@@ -46,10 +45,10 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 		return nil, err
 	}
 	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { sources.AddSync(c, out.Data) }); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	slices.SortStableFunc(out.Data, func(a, b *apiv1.VolumeData) int {
-		return cmp.Or(wire.KeyOf(a.GetKey()).Compare(wire.KeyOf(b.GetKey())), cmp.Compare(a.GetMachine(), b.GetMachine()))
+		return cmp.Or(rpc.KeyOf(a.GetKey()).Compare(rpc.KeyOf(b.GetKey())), cmp.Compare(a.GetMachine(), b.GetMachine()))
 	})
 	return out, nil
 }
@@ -58,15 +57,15 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 func (s *Server) SendVolume(ctx context.Context, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk]) error {
 	id, err := callerID(ctx)
 	if err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
-	return wire.Error(s.cfg.Volumes.Serve(ctx, id, stream, abortOf(ctx)))
+	return rpc.Error(s.cfg.Volumes.Serve(ctx, id, stream, abortOf(ctx)))
 }
 
 // ImportVolume makes an unused volume of this machine equal to a directory of the caller.
 func (s *Server) ImportVolume(ctx context.Context, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk]) error {
 	audited := func(i volumes.Import) error { return s.trail.Before(ctx, audit.Of("volume import", i.Volume, i.Path)) }
-	return wire.Error(s.cfg.Volumes.ServeImport(ctx, stream, abortOf(ctx), audited))
+	return rpc.Error(s.cfg.Volumes.ServeImport(ctx, stream, abortOf(ctx), audited))
 }
 
 // Backups lists the backups of a volume, and verifies or fetches them on request.
@@ -78,10 +77,10 @@ func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1
 		return nil, err
 	} else if other != nil {
 		out, err := other.Backups(ctx, req)
-		return out, wire.Error(err)
+		return out, rpc.Error(err)
 	}
-	out, err := backups.Answer(ctx, s.cfg.Volumes, wire.KeyOf(req.GetKey()), wire.KeyOf(req.GetInto()), req)
-	return out, wire.Error(err)
+	out, err := volumes.ListBackups(ctx, s.cfg.Volumes, rpc.KeyOf(req.GetKey()), rpc.KeyOf(req.GetInto()), req)
+	return out, rpc.Error(err)
 }
 
 // DiscardData deletes a snapshot, or data that was set aside. A manager that passes the call on has applied the rule for destruction.
@@ -99,8 +98,8 @@ func (s *Server) DiscardData(ctx context.Context, req *apiv1.DiscardDataRequest)
 	if req.GetNow() {
 		action += " --now"
 	}
-	if err := s.trail.Before(ctx, audit.Of(action, wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
-		return nil, wire.Error(err)
+	if err := s.trail.Before(ctx, audit.Of(action, rpc.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
+		return nil, rpc.Error(err)
 	}
 	return s.discardData(ctx, req)
 }
@@ -111,33 +110,33 @@ func (s *Server) discardData(ctx context.Context, req *apiv1.DiscardDataRequest)
 		return nil, err
 	} else if other != nil {
 		out, err := other.DiscardData(ctx, req)
-		return out, wire.Error(err)
+		return out, rpc.Error(err)
 	}
 
 	remove := s.cfg.Volumes.Discard
 	if req.GetNow() {
 		remove = s.cfg.Volumes.Erase
 	}
-	return &apiv1.DiscardDataResponse{}, wire.Error(remove(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
+	return &apiv1.DiscardDataResponse{}, rpc.Error(remove(ctx, rpc.KeyOf(req.GetKey()), req.GetName()))
 }
 
 // DuplicateData copies data that no pod writes to, for another volume.
 func (s *Server) DuplicateData(ctx context.Context, req *apiv1.DuplicateDataRequest) (*apiv1.DuplicateDataResponse, error) {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	into := key
 	into.Name = req.GetInto()
-	if err := s.checkReach(ctx, req.GetKey(), wire.KeyTo(into)); err != nil {
+	if err := s.checkReach(ctx, req.GetKey(), rpc.KeyTo(into)); err != nil {
 		return nil, err
 	}
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {
 		out, err := other.DuplicateData(ctx, req)
-		return out, wire.Error(err)
+		return out, rpc.Error(err)
 	}
 
 	name, err := volumes.Duplicate(ctx, s.cfg.Volumes, key, req.GetName(), into)
-	return &apiv1.DuplicateDataResponse{Name: name}, wire.Error(err)
+	return &apiv1.DuplicateDataResponse{Name: name}, rpc.Error(err)
 }
 
 // isHome reports whether data is a volume's current one, or is being sent as such.

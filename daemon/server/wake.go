@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -11,7 +11,7 @@ import (
 func (s *Server) WakePod(ctx context.Context, req *apiv1.WakePodRequest) (*apiv1.WakePodResponse, error) {
 	if s.cfg.WakePod != nil {
 		if err := s.cfg.WakePod(ctx, req.GetPodId(), req.GetOnlyStart()); err != nil {
-			return nil, wire.Error(err)
+			return nil, rpc.Error(err)
 		}
 	}
 	return &apiv1.WakePodResponse{}, nil

@@ -11,11 +11,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/sources"
@@ -72,9 +72,9 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 		}
 		seen = now
 		if cost := min(costs[0], costs[1]); cost > costly {
-			wake.After(ctx, min(20*cost, time.Second))
+			syncs.After(ctx, min(20*cost, time.Second))
 		}
-		if !wake.On(ctx, turned) {
+		if !syncs.Await(ctx, turned) {
 			return ctx.Err() // so that the client sees its own deadline
 		}
 	}
@@ -137,7 +137,7 @@ func sendChanges(out *connect.ServerStream[apiv1.ObjectState], seen, now map[api
 		if _, there := now[key]; there {
 			continue
 		}
-		if err := out.Send(&apiv1.ObjectState{Object: &apiv1.Object{Key: wire.KeyTo(key)}, Gone: true}); err != nil {
+		if err := out.Send(&apiv1.ObjectState{Object: &apiv1.Object{Key: rpc.KeyTo(key)}, Gone: true}); err != nil {
 			return err
 		}
 	}

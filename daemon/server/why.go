@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/feature/diagnose/explain"
@@ -15,7 +15,7 @@ import (
 // work for the object run their checks first.
 func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResponse, error) {
 	var out *apiv1.WhyResponse
-	err := s.inspector.Why(ctx, wire.KeyOf(req.GetKey()), func(c *peer.Core, a explain.Answer) {
+	err := s.inspector.Why(ctx, rpc.KeyOf(req.GetKey()), func(c *peer.Core, a explain.Answer) {
 		out = present.Why(a)
 		out.View = sources.View(c)
 	})

@@ -7,7 +7,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/changes"
@@ -23,13 +23,13 @@ import (
 func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
 	edits, err := editsOf(req)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	if req.GetSnapshot() && req.GetNoSnapshot() {
-		return nil, wire.Error(api.Errorf(api.Invalid, "the request asks for snapshots and for none"))
+		return nil, rpc.Error(api.Errorf(api.Invalid, "the request asks for snapshots and for none"))
 	}
 	if len(req.GetCommit()) > audit.MaxNote {
-		return nil, wire.Error(api.Errorf(api.Invalid, "the name of the commit is longer than %d bytes", audit.MaxNote))
+		return nil, rpc.Error(api.Errorf(api.Invalid, "the name of the commit is longer than %d bytes", audit.MaxNote))
 	}
 
 	set := setOf(req, edits)
@@ -56,10 +56,10 @@ func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 	set.Sources = map[api.Key]string{}
 	for _, e := range req.GetEdits() {
 		if e.GetImplied() {
-			set.Implied = append(set.Implied, wire.KeyOf(e.GetKey()))
+			set.Implied = append(set.Implied, rpc.KeyOf(e.GetKey()))
 		}
 		if source := e.GetValuesAre(); source != "" {
-			set.Sources[wire.KeyOf(e.GetKey())] = source
+			set.Sources[rpc.KeyOf(e.GetKey())] = source
 		}
 	}
 
@@ -76,7 +76,7 @@ func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
 	var edits []peer.Edit
 	for _, e := range req.GetEdits() {
 		edit := peer.Edit{
-			Key: wire.KeyOf(e.GetKey()), Fields: api.Fields(e.GetFields()), Unset: e.GetUnset(),
+			Key: rpc.KeyOf(e.GetKey()), Fields: api.Fields(e.GetFields()), Unset: e.GetUnset(),
 			MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(), Seen: e.GetSeen(),
 		}
 		switch e.GetKind() {
@@ -120,7 +120,7 @@ func parseID(s string, id *crdt.ID) error {
 func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.PlanResponse, error) {
 	edits, err := editsOf(req)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	return s.changes.Plan(ctx, setOf(req, edits))
 }

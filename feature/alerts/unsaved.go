@@ -9,8 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -36,7 +35,7 @@ type Unsaved struct {
 // Run runs the rounds of this machine's alerts until the core can write again. It remains their sender as long as
 // the others hear it. After a withdrawal, it leaves them to another manager while one can take over.
 func (u Unsaved) Run(ctx context.Context) {
-	for wake.After(ctx, unsavedRound) && u.Core.Unsaved() != nil {
+	for syncs.After(ctx, unsavedRound) && u.Core.Unsaved() != nil {
 		var alerts []lifecycle.Inputs
 		var others []peer.MemberInfo
 		err := u.Core.Query(ctx, func(c *peer.Core) {
@@ -67,7 +66,7 @@ func hasSuccessor(
 	defer cancel()
 
 	var found atomic.Bool
-	fanout.Each(others, fanout.All, func(m peer.MemberInfo) {
+	syncs.Each(others, syncs.All, func(m peer.MemberInfo) {
 		if m.Member {
 			return
 		}

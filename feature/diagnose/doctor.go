@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/diagnose/explain"
-	"starling.dev/starling/feature/diagnose/exposed"
 	"starling.dev/starling/feature/diagnose/observe"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
@@ -31,7 +30,7 @@ func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found [
 
 	var leaks []finding.Finding
 	if !alone {
-		leaks, err = exposed.Finder{Read: n.Read, Value: n.Value}.Findings(ctx)
+		leaks, err = ExposureFinder{Read: n.Read, Value: n.Value}.Findings(ctx)
 	}
 	if err != nil {
 		return nil, err

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/diagnose/observe"
 	"starling.dev/starling/lifecycle/finding"
@@ -34,7 +34,7 @@ func (n Inspector) examine(
 
 // Examine is like examine, with the caller's rights.
 func (n Inspector) Examine(ctx context.Context, after func(*peer.Core, *explain.Examination), between func() error) error {
-	input := func(c *peer.Core) explain.Input { return n.inputFor(access.CallerOf(ctx), c) }
+	input := func(c *peer.Core) explain.Input { return n.inputFor(auth.CallerOf(ctx), c) }
 	return n.examine(ctx, input, after, between)
 }
 

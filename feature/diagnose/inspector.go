@@ -6,11 +6,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/diagnose/observe"
-	"starling.dev/starling/feature/diagnose/tunnels"
-	"starling.dev/starling/feature/diagnose/zones"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
@@ -30,17 +28,17 @@ type Inspector struct {
 	Value func(key api.Key, ref string) (string, bool)
 
 	Knocker Knocker
-	Tunnels tunnels.Checker
-	Zones   zones.Advisor
+	Tunnels TunnelChecker
+	Zones   ZoneAdvisor
 }
 
 // Explainer returns an explainer that has the machines' findings, and some more.
 func (n Inspector) Explainer(ctx context.Context, c *peer.Core, more ...finding.Finding) *explain.Explainer {
-	return explain.New(c, n.inputFor(access.CallerOf(ctx), c, more...))
+	return explain.New(c, n.inputFor(auth.CallerOf(ctx), c, more...))
 }
 
 // inputFor returns the data that an explanation for a caller needs beside the core.
-func (n Inspector) inputFor(caller access.Caller, c *peer.Core, more ...finding.Finding) explain.Input {
+func (n Inspector) inputFor(caller auth.Caller, c *peer.Core, more ...finding.Finding) explain.Input {
 	var broken []finding.Finding
 	for _, m := range c.Members() {
 		if m.Alive {
@@ -53,7 +51,7 @@ func (n Inspector) inputFor(caller access.Caller, c *peer.Core, more ...finding.
 	observed := slices.Concat(n.Board.Credible(n.Board.All(c.Self().Name), machineOf(c)), more, broken)
 	return explain.Input{
 		Now: time.Now(), Observed: withoutExplainedDeaths(observed), Unsaved: n.Unsaved(),
-		Hidden: func(key api.Key) bool { return !caller.Has(access.NeedFor(access.Read, key)) },
+		Hidden: func(key api.Key) bool { return !caller.Has(auth.NeedFor(auth.Read, key)) },
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/diagnose/observe"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/neterr"
+	"starling.dev/starling/internal/netutil"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
@@ -41,7 +41,7 @@ func (k Knocker) Knock(ctx context.Context, silent []peer.MemberInfo, patience t
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 
-	found := fanout.Map(silent[:min(len(silent), maxKnocks)], fanout.All, func(m peer.MemberInfo) finding.Finding {
+	found := syncs.Map(silent[:min(len(silent), maxKnocks)], syncs.All, func(m peer.MemberInfo) finding.Finding {
 		if k.Elsewhere != nil && k.Elsewhere(m.ID) {
 			return finding.Finding{}
 		}
@@ -52,7 +52,7 @@ func (k Knocker) Knock(ctx context.Context, silent []peer.MemberInfo, patience t
 		switch conn, err := k.Dial(ctx, m.ID); {
 		case err == nil:
 			conn.Close() // it has just returned
-		case neterr.AllRefused(err): // one of the addresses may be a former one of the machine
+		case netutil.AllRefused(err): // one of the addresses may be a former one of the machine
 			return observe.DeadPeer(m.Name, m.Since)
 		case ctx.Err() != nil && !errors.Is(err, syscall.ECONNREFUSED) && <-isUp:
 			return observe.MutePeer(m.Name, m.Since)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/diagnose/observe"
 	"starling.dev/starling/lifecycle/finding"
@@ -21,7 +21,7 @@ func (n Inspector) Survey(ctx context.Context, namespace string) (survey explain
 		return survey, err
 	}
 
-	viewer := access.Caller{Kind: access.User, User: identity.User{Roles: []identity.Role{{Name: "viewer", Namespace: namespace}}}}
+	viewer := auth.Caller{Kind: auth.User, User: identity.User{Roles: []identity.Role{{Name: "viewer", Namespace: namespace}}}}
 	var began time.Time
 	input := func(c *peer.Core) explain.Input {
 		in := n.inputFor(viewer, c)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -93,7 +93,7 @@ func (f *feed) pop() {
 	f.bytes -= len(f.queue[0].line.GetLine()) + lineBytes
 	f.queue[0] = queued{}
 	f.queue = f.queue[1:]
-	wake.Signal(f.room)
+	syncs.Signal(f.room)
 }
 
 // keepReading starts or stops the reading of a machine. With late, the merge has begun, and does not wait for its backlog.
@@ -194,7 +194,7 @@ func (r *reading) run(ctx context.Context, m Machine, q Query) {
 	r.endBacklog()
 	r.stop(nil)
 	f.stop = nil
-	wake.Signal(f.arrived)
+	syncs.Signal(f.arrived)
 }
 
 // placeOf compares a line with the start of a query. A request has only milliseconds, so a line may be too early, or at the very time
@@ -215,11 +215,11 @@ func (r *reading) take(ctx context.Context, l *apiv1.LogLine, early, atStart boo
 
 	r.nameIfSlow()
 	for l.GetStream() != StreamBusy && r.store(l, early, atStart) {
-		if !wake.On(ctx, r.feed.room) {
+		if !syncs.Await(ctx, r.feed.room) {
 			return ctx.Err()
 		}
 	}
-	wake.Signal(r.feed.arrived)
+	syncs.Signal(r.feed.arrived)
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // errShortTail ends a resumed read whose tail begins after the moment from which the log is followed.
@@ -64,7 +64,7 @@ func Follow(ctx context.Context, machine string, q Query, read readLog, send fun
 // awaitMachine returns once the machine can be reached. It asks for a log that ends, since a followed one that is quiet gives no sign.
 func (f *feed) awaitMachine(ctx context.Context, read readLog, send func(*apiv1.LogLine) error) error {
 	probe := Query{Key: f.query.Key, Container: f.query.Container, Tail: 1}
-	for wake.After(ctx, lookEvery) {
+	for syncs.After(ctx, lookEvery) {
 		err := read(ctx, probe, func(*apiv1.LogLine) error { return nil })
 		if err == nil {
 			f.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/kinds"
@@ -80,7 +80,7 @@ type Query struct {
 func Parse(req *apiv1.LogsRequest) (Query, error) {
 	key := req.GetKey()
 	q := Query{
-		Key: wire.KeyOf(key), Labels: req.GetLabels(),
+		Key: rpc.KeyOf(key), Labels: req.GetLabels(),
 		Container: req.GetContainer(), Follow: req.GetFollow() && !req.GetPrevious(), Previous: req.GetPrevious(), Tail: int(req.GetTail()),
 		TailEach: req.GetTailEach(), Raw: req.GetRaw(),
 	}

@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/projects/rollback"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/project/verdict"
@@ -63,9 +63,9 @@ type trial struct {
 // Run runs rounds until the context ends. Without trials, it waits for the core's next turn.
 func (f *Follower) Run(ctx context.Context, turned func() <-chan struct{}) error {
 	const pause = 2 * time.Second
-	for wake.After(ctx, pause) {
+	for syncs.After(ctx, pause) {
 		next := turned()
-		if !f.Round(ctx) && !wake.On(ctx, next) {
+		if !f.Round(ctx) && !syncs.Await(ctx, next) {
 			break
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // A client of HTTP/2 may send a window of bytes that no pod has taken yet. An upload needs a wide window on a long way, and the server
@@ -27,11 +27,11 @@ const (
 // backlog gives a connection a place in a lobby while any of its bodies is stalled. The connection is closed if it loses the place.
 type backlog struct {
 	conn   net.Conn
-	places *lobby.Lobby
+	places *netutil.Lobby
 
 	mu      sync.Mutex // guards the fields below, and those of the connection's stalls
 	stalled int
-	place   *lobby.Guest // nil unless a body is stalled
+	place   *netutil.Guest // nil unless a body is stalled
 	held    int
 	release func() // frees its place among maxHeldBacklogs; nil unless a body is held
 }
@@ -39,7 +39,7 @@ type backlog struct {
 type backlogKey struct{}
 
 // withBacklog returns a function for http.Server.ConnContext.
-func withBacklog(places *lobby.Lobby) func(context.Context, net.Conn) context.Context {
+func withBacklog(places *netutil.Lobby) func(context.Context, net.Conn) context.Context {
 	return func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, backlogKey{}, &backlog{conn: c, places: places})
 	}
@@ -95,7 +95,7 @@ func (s *stall) expire() {
 	s.state = stalled
 	b.stalled++
 	if b.stalled == 1 {
-		b.place = b.places.Enter(lobby.AddressOf(b.conn.RemoteAddr().String()), func() { go b.conn.Close() })
+		b.place = b.places.Enter(netutil.AddressOf(b.conn.RemoteAddr().String()), func() { go b.conn.Close() })
 		b.place.SetVisitor(proxyHeaderOf(b.conn).visitor)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // upload sends a large body of HTTP/2 on a connection, and delivers the status.
@@ -19,7 +19,7 @@ func (c *changing) upload(conn context.Context) <-chan int {
 	go func() {
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(conn, http.MethodPut, "http://a/", zeros{})
 		r.ProtoMajor = 2
-		limit(lobby.New(1), c).ServeHTTP(w, r)
+		limit(netutil.NewLobby(1), c).ServeHTTP(w, r)
 		status <- w.Code
 	}()
 	synctest.Wait()
@@ -28,7 +28,7 @@ func (c *changing) upload(conn context.Context) <-chan int {
 
 func TestHeldUploadsCloseNoConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, backlogs := newChanging(nowhere, Traits{}), lobby.New(2)
+		c, backlogs := newChanging(nowhere, Traits{}), netutil.NewLobby(2)
 		c.set(nil, restarting)
 		var closed atomic.Int64
 		for range 10 {
@@ -46,7 +46,7 @@ func TestHeldUploadsCloseNoConnection(t *testing.T) {
 
 func TestFewConnectionsMayHaveHeldUploads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, backlogs := newChanging(nowhere, Traits{}), lobby.New(1)
+		c, backlogs := newChanging(nowhere, Traits{}), netutil.NewLobby(1)
 		c.set(nil, restarting)
 		connect := func() context.Context {
 			conn, _ := net.Pipe()

@@ -8,13 +8,13 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/sites/forward"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // body is the body of a request. It records activity in the lobby.
 type body struct {
 	io.ReadCloser
-	place *lobby.Guest
+	place *netutil.Guest
 	stall *stall // nil if the server buffers little of it
 
 	// conn is the client's connection of HTTP/1, or nil. The server notices its end only after the whole body has been read.

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // A drain is a wait for the requests that are open at a pod. The peer lists its drains in each [order] until it stops waiting,
@@ -31,8 +31,8 @@ func (p *Process) drain(ctx context.Context, pod []netip.Addr) error {
 	}
 	defer p.drains.finish(id)
 
-	wake.Signal(p.news)
-	if !wake.On(ctx, finished) {
+	syncs.Signal(p.news)
+	if !syncs.Await(ctx, finished) {
 		return ctx.Err()
 	}
 	return nil

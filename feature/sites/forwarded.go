@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/feature/sites/filter"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // origin says who sent a request, and how.
@@ -22,7 +22,7 @@ type origin struct {
 }
 
 // senderOf returns the address at the other end of a connection.
-func senderOf(remote string) netip.Addr { return lobby.AddressOf(remote).Unmap().WithZone("") }
+func senderOf(remote string) netip.Addr { return netutil.AddressOf(remote).Unmap().WithZone("") }
 
 // maxProxies limits the hops that are followed.
 const maxProxies = 8
@@ -61,7 +61,7 @@ func (s Site) originOf(r *http.Request, sender netip.Addr, header proxyHeader) o
 func parseHop(text string) netip.Addr {
 	a, err := netip.ParseAddr(text)
 	if err != nil {
-		a = lobby.AddressOf(text)
+		a = netutil.AddressOf(text)
 	}
 	if !a.IsValid() {
 		return netip.IPv6Unspecified()

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 func TestTheOrderOfAVisitorWhoHasLeftTheHoldReachesNoPod(t *testing.T) {
@@ -29,12 +29,12 @@ func TestTheOrderOfAVisitorWhoHasLeftTheHoldReachesNoPod(t *testing.T) {
 			c, ended := newChanging(nowhere, Traits{}), make(chan struct{}, 1) // the only request
 			c.set(nil, restarting)
 			front := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				limit(lobby.New(1), c).ServeHTTP(w, r)
+				limit(netutil.NewLobby(1), c).ServeHTTP(w, r)
 				ended <- struct{}{}
 			}))
 			c.table.Load().passesThrough = true // so that the connection has all its wrappers
-			front.Listener = recordingListener{lobby.New(1).Listen(translatedListener{front.Listener}), &c.table}
-			front.Config.ConnContext = withBacklog(lobby.New(1))
+			front.Listener = recordingListener{netutil.NewLobby(1).Listen(translatedListener{front.Listener}), &c.table}
+			front.Config.ConnContext = withBacklog(netutil.NewLobby(1))
 			visitor := startAndDial(t, front, tt.secure)
 
 			fmt.Fprintf(visitor, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", tt.size, strings.Repeat("x", tt.size))

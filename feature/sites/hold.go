@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/feature/sites/forward"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // A hold begins when a service loses its last pods to a failover or to a planned restart; see [index.next]. Until it ends, requests
@@ -139,7 +139,7 @@ func (s *search) await(ctx context.Context) bool {
 	if s.patience() <= 0 || !s.takePlace(body) {
 		return false
 	}
-	if len(s.tried) > 0 && !wake.After(ctx, s.pauses.Next()) {
+	if len(s.tried) > 0 && !syncs.After(ctx, s.pauses.Next()) {
 		return false
 	}
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // Limits for clients. An idle connection uses about 20 KB, or 50 KB with TLS. A request that waits
@@ -28,12 +28,12 @@ const (
 )
 
 // limit gives each request a place in a lobby while it is served.
-func limit(places *lobby.Lobby, h http.Handler) http.Handler {
+func limit(places *netutil.Lobby, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		out := &answer{ResponseWriter: w}
-		place := places.Enter(lobby.AddressOf(r.RemoteAddr), func() {
+		place := places.Enter(netutil.AddressOf(r.RemoteAddr), func() {
 			cancel()
 			go out.abort()
 		})
@@ -68,7 +68,7 @@ func limit(places *lobby.Lobby, h http.Handler) http.Handler {
 // answer is the response to a client. It records activity in the lobby.
 type answer struct {
 	http.ResponseWriter
-	place   *lobby.Guest
+	place   *netutil.Guest
 	written bool // it has a body
 
 	mu    sync.Mutex

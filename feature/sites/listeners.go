@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 var (
@@ -79,7 +79,7 @@ func isFree(address netip.AddrPort) bool {
 
 // awaitPort returns errPortFree when a port can be opened, or nil when the context ends.
 func awaitPort(ctx context.Context, address netip.AddrPort) error {
-	for wake.After(ctx, listenAgain) {
+	for syncs.After(ctx, listenAgain) {
 		if isFree(address) {
 			return errPortFree
 		}

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 func eventually(t *testing.T, what string, holds func() bool) {
@@ -78,7 +78,7 @@ func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 func TestFewConnectionsMayHaveABacklog(t *testing.T) {
 	const places, uploads = 2, 6
 	w := newWorld(t, nil)
-	w.server.backlogs = lobby.New(places)
+	w.server.backlogs = netutil.NewLobby(places)
 	ctx, leave := context.WithCancel(t.Context())
 	w.pod("deaf", func(http.ResponseWriter, *http.Request) { <-ctx.Done() })
 	defer leave()
@@ -105,7 +105,7 @@ func TestFewConnectionsMayHaveABacklog(t *testing.T) {
 func TestEndedRequestKeepsNoBacklog(t *testing.T) {
 	ended := make(chan io.Reader, 1)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		limit(lobby.New(1), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		limit(netutil.NewLobby(1), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = r.Body.Read(make([]byte, 1)) // the rest of a frame is buffered now
 		})).ServeHTTP(w, r)
 		ended <- r.Body
@@ -128,7 +128,7 @@ func TestEndedRequestKeepsNoBacklog(t *testing.T) {
 func TestUnreadResponsesGiveWay(t *testing.T) {
 	const places, streams = 4, 40
 	w := newWorld(t, nil)
-	w.server.requests = lobby.New(places)
+	w.server.requests = netutil.NewLobby(places)
 	w.pod("web", says("a short page"))
 	w.serve(named("a", nil, to("/", "web")))
 

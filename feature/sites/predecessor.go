@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // A replaced server keeps its downloads and WebSockets for a while, but has no peer. So the connection over which it passed its
@@ -153,7 +153,7 @@ func (s *Server) obeySuccessor(ctx context.Context, conn net.Conn) {
 // awaitAll reports whether all channels were closed before the context ended.
 func awaitAll(ctx context.Context, ends []<-chan struct{}) bool {
 	for _, ended := range ends {
-		if !wake.On(ctx, ended) {
+		if !syncs.Await(ctx, ended) {
 			return false
 		}
 	}

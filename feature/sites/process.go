@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/sites/traffic"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -64,7 +64,7 @@ func (p *Process) Set(s State) error {
 		return nil
 	}
 	p.state, p.digest = s, digest
-	wake.Signal(p.news)
+	syncs.Signal(p.news)
 
 	served := map[api.Key]bool{}
 	for _, one := range s.Sites {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // TestMain runs the tests, or the process that serves sites.
@@ -149,7 +149,7 @@ func (w *world) await(want string) {
 func TestUnfinishedRequestsGiveWay(t *testing.T) {
 	const conns, requests = 40, 20
 	w := newWorld(t, nil)
-	w.server.conns, w.server.requests = lobby.New(conns), lobby.New(requests)
+	w.server.conns, w.server.requests = netutil.NewLobby(conns), netutil.NewLobby(requests)
 	w.pod("web", func(rw http.ResponseWriter, r *http.Request) {
 		if n, err := io.Copy(rw, r.Body); err != nil {
 			t.Logf("a request ended after %d bytes: %v", n, err)

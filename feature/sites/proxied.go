@@ -10,7 +10,7 @@ import (
 
 	"github.com/pires/go-proxyproto"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // A TCP balancer names the visitor in a header of the PROXY protocol. That comes before anything names a site, and all sites share the
@@ -40,14 +40,14 @@ func (l proxiedListener) Accept() (net.Conn, error) {
 	if len(balancers) == 0 || !balancers.Contains(senderOf(c.RemoteAddr().String())) {
 		return c, nil
 	}
-	return &proxiedConn{Conn: c, place: lobby.GuestOf(c)}, nil
+	return &proxiedConn{Conn: c, place: netutil.GuestOf(c)}, nil
 }
 
 // proxiedConn is a connection that may begin with a header. The first Read takes that, under the server's timeout for a request's
 // header or a handshake. The fields don't change afterwards.
 type proxiedConn struct {
 	net.Conn
-	place  *lobby.Guest
+	place  *netutil.Guest
 	in     *bufio.Reader // nil before the first Read
 	failed error         // of reading the header
 	header proxyHeader

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/kinds/site/routing"
 )
 
@@ -149,8 +149,8 @@ func TestAProxyHeaderPrecedesTLS(t *testing.T) {
 
 func TestAFloodThroughABalancerEvictsNoOtherVisitor(t *testing.T) {
 	for name, shrink := range map[string]func(*Server){
-		"connections": func(s *Server) { s.conns = lobby.New(8) },
-		"requests":    func(s *Server) { s.requests = lobby.New(8) },
+		"connections": func(s *Server) { s.conns = netutil.NewLobby(8) },
+		"requests":    func(s *Server) { s.requests = netutil.NewLobby(8) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, nil)
@@ -185,7 +185,7 @@ func TestAFloodThroughABalancerEvictsNoOtherVisitor(t *testing.T) {
 
 func TestStalledUploadsThroughABalancerEvictNoOtherVisitor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		backlogs := lobby.New(3)
+		backlogs := netutil.NewLobby(3)
 		stall := func(visitor string, closed *atomic.Int64) {
 			conn, _ := net.Pipe()
 			header := proxyHeader{present: true, visitor: netip.MustParseAddr(visitor)}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Settings configure the server in a [Process].
@@ -63,7 +63,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 		Endpoints: func(k api.Key, port string) []netip.AddrPort { return (*pods.Load())[servicePort{k, port}].At },
 		Traits:    func(k api.Key, port string) Traits { return (*pods.Load())[servicePort{k, port}].Traits },
 		Changed: func() {
-			wake.Signal(changed)
+			syncs.Signal(changed)
 		},
 	})
 	if err != nil {
@@ -79,7 +79,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 	go func() {
 		if !s.obey(ctx, states, &pods, drains) {
 			cancel()
-		} else if wake.After(ctx, orphanTime) {
+		} else if syncs.After(ctx, orphanTime) {
 			pods.Store(new(pods.Load().orphaned()))
 		}
 	}()

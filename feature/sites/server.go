@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/netutil"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -50,7 +50,7 @@ type Server struct {
 	handler *handler
 	nudged  chan struct{} // holds one signal: the sites have changed
 	// conns, requests and backlogs limit all clients together.
-	conns, requests, backlogs *lobby.Lobby
+	conns, requests, backlogs *netutil.Lobby
 	predecessor               predecessor
 	// confine gives up the privileges of the process. It is nil if the server shares its process with others.
 	confine func() error
@@ -75,7 +75,7 @@ func New(cfg Config) (*Server, error) {
 
 	h := newHandler(cfg.Endpoints, cfg.Log)
 	h.cluster = cfg.Cluster
-	places := func(n int) *lobby.Lobby { return lobby.New(n).WithSingles(cfg.Cluster) }
+	places := func(n int) *netutil.Lobby { return netutil.NewLobby(n).WithSingles(cfg.Cluster) }
 	if cfg.Traits != nil {
 		h.traits = cfg.Traits
 	}
@@ -95,7 +95,7 @@ func (s *Server) Set(sites []Site) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sites, s.given = sites, s.given.update(sites)
-	wake.Signal(s.nudged)
+	syncs.Signal(s.nudged)
 }
 
 // Failed returns why a port is not served although there are sites. It returns nil if both are.
@@ -298,7 +298,7 @@ func (s *Server) untilEmpty(ctx context.Context, most time.Duration) {
 
 // untilIdle waits until there are no sites or the context ends.
 func (s *Server) untilIdle(ctx context.Context) {
-	for wake.On(ctx, s.nudged) {
+	for syncs.Await(ctx, s.nudged) {
 		s.mu.Lock()
 		idle := len(s.sites) == 0
 		s.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/sites/traffic"
 )
@@ -61,7 +61,7 @@ const (
 // Encode returns the counts of a series in the form of the API.
 func Encode(s traffic.Series, c traffic.Counts) *apiv1.RequestCounts {
 	return &apiv1.RequestCounts{
-		Of:   wire.KeyTo(s.Of),
+		Of:   rpc.KeyTo(s.Of),
 		Path: s.Path, Pod: s.Pod, Revision: s.Revision, Failed: c.Failed, Latency: c.Latency[:], Started: c.Started,
 	}
 }
@@ -75,7 +75,7 @@ func decode(in *apiv1.RequestCounts) (s traffic.Series, c traffic.Counts) {
 	}
 	c.Failed = min(max(in.GetFailed(), 0), c.Requests)
 	c.Started = min(max(in.GetStarted(), 0), maxCount)
-	return traffic.Series{Of: wire.KeyOf(in.GetOf()), Path: in.GetPath(), Pod: in.GetPod(), Revision: in.GetRevision()}, c
+	return traffic.Series{Of: rpc.KeyOf(in.GetOf()), Path: in.GetPath(), Pod: in.GetPod(), Revision: in.GetRevision()}, c
 }
 
 // Requests returns the counts of a site's routes, or of a deployment's pods, sorted by machine.
@@ -86,7 +86,7 @@ func (r Result) Requests(of api.Key) (list []Requests) {
 		own, untrusted := r.Members[machine]
 
 		for _, in := range answer.GetRequests()[:min(len(answer.GetRequests()), maxSeries)] {
-			if wire.KeyOf(in.GetOf()) != of {
+			if rpc.KeyOf(in.GetOf()) != of {
 				continue
 			}
 			series, counts := decode(in)
@@ -109,7 +109,7 @@ func (r Result) Requests(of api.Key) (list []Requests) {
 func (r Result) CPU(pod api.Key, machine string) (milli int64, gap string) {
 	answer, answered := r.Answers[machine]
 	for _, u := range answer.GetContainers() {
-		if wire.KeyOf(u.GetKey()) == pod {
+		if rpc.KeyOf(u.GetKey()) == pod {
 			milli += min(max(u.GetCpuMilli(), 0), maxCount)
 		}
 	}

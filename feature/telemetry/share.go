@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/telemetry/history"
 )
@@ -34,7 +34,7 @@ func bucketName(bucket int) string { return "bucket_" + strconv.Itoa(bucket) }
 // Query returns the question about an object's history. The zero key asks a machine about itself.
 func Query(of api.Key, w history.Window) *apiv1.HistoryQuery {
 	return &apiv1.HistoryQuery{
-		Key:     wire.KeyTo(of),
+		Key:     rpc.KeyTo(of),
 		StartMs: w.Start.UnixMilli(), StepMs: w.Step.Milliseconds(), Points: uint32(w.Points),
 	}
 }
@@ -47,7 +47,7 @@ func Share(ctx context.Context, store *history.Store, q *apiv1.HistoryQuery) (li
 		return nil, api.Errorf(api.Invalid, "the history has no window of %d steps of %d ms", q.GetPoints(), q.GetStepMs())
 	}
 
-	of, self := wire.KeyOf(q.GetKey()), history.Track{Part: history.Usage}
+	of, self := rpc.KeyOf(q.GetKey()), history.Track{Part: history.Usage}
 	track := func(part history.Part) history.Track { return history.Track{Of: of, Part: part} }
 	lost := history.Track{Part: history.Lost}
 	points, err := store.Read(ctx, w, self, lost, track(history.Usage), track(history.Disk), track(history.Requests))

@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/feature/upgrade/release"
 	"starling.dev/starling/internal/progress"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Cluster carries out a person's commands about an upgrade. All fields but Only are required.
@@ -206,7 +206,7 @@ func (c *Cluster) follow(ctx context.Context) error {
 		case time.Since(well) > patience:
 			return trouble
 		}
-		if !wake.After(ctx, interval) {
+		if !syncs.After(ctx, interval) {
 			return context.Cause(ctx)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/fsync"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // roleEnv tells a process its part in an upgrade. All parts have the arguments of the original peer.
@@ -127,7 +127,7 @@ func watch(ctx context.Context, s state, health func(context.Context, *apiv1.Hea
 	var last error
 	for healthy < max(s.Check, interval) {
 		began := time.Now()
-		if !wake.After(ctx, interval) {
+		if !syncs.After(ctx, interval) {
 			return context.Cause(ctx)
 		}
 		call, cancel := context.WithTimeout(ctx, max(s.Timeout-unhealthy, time.Second))

@@ -23,7 +23,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/upgrade/release"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -118,11 +118,11 @@ func (u *Upgrader) Run(ctx context.Context) error {
 	if !u.cfg.Process.Restarted() && u.state.Load().Phase == Failed {
 		_ = os.Remove(u.cfg.Process.candidate()) // left by a power cut
 	}
-	for wake.After(ctx, interval) {
+	for syncs.After(ctx, interval) {
 		turned := u.cfg.Turned()
 		r, due := u.due(ctx)
 		if !due {
-			wake.On(ctx, turned)
+			syncs.Await(ctx, turned)
 			continue
 		}
 		err := u.prepare(ctx, r)
@@ -165,7 +165,7 @@ func (u *Upgrader) prepare(ctx context.Context, r Request) error {
 		return err
 	}
 	for left := r.Check / 2; left > 0; left -= interval {
-		if now, due := u.due(ctx); due && now != r || !wake.After(ctx, min(left, interval)) {
+		if now, due := u.due(ctx); due && now != r || !syncs.After(ctx, min(left, interval)) {
 			return nil
 		}
 	}

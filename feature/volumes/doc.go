@@ -5,4 +5,6 @@
 // has the rules, and package mirror copies the files.
 //
 // Start with [Store].
+//
+// The part in backups*.go answers the API's questions about the backups of a volume, on the machine that opens their repository.
 package volumes

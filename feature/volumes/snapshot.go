@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/volumes/mirror"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
@@ -160,7 +160,7 @@ var errFilledUp = &lifecycle.Error{Code: api.DiskFull, Message: "the disk of its
 func (k disk) whileRoom(ctx context.Context) (guarded context.Context, done func()) {
 	guarded, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for wake.After(guarded, roomLook) {
+		for syncs.After(guarded, roomLook) {
 			if k.spare() == 0 {
 				cancel(errFilledUp)
 			}

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume/record"
 )
@@ -107,7 +107,7 @@ func (s *Store) guardSpace(ctx context.Context, v host.Volume, d *record.Data) (
 // snapshots have got all the space that they can take.
 func (n *volumeDir) awaitShortage(ctx context.Context, k disk, margin int64) bool {
 	var lasted time.Duration
-	for wake.After(ctx, spaceLook) {
+	for syncs.After(ctx, spaceLook) {
 		cloning := n.cloning.Load() > 0
 		total, free := space(k.at("fs"))
 		cloning = cloning || n.cloning.Load() > 0

@@ -18,8 +18,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/volumes/drbd"
 	"starling.dev/starling/feature/volumes/pair"
-	"starling.dev/starling/internal/keyed"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
@@ -57,7 +56,7 @@ func WithSync(s *Store, cfg SyncConfig) *SyncStore {
 	s.synced.node = &pair.Node{
 		Machine: cfg.Machine, Records: images{s, cfg}, Images: images{s, cfg},
 		Swap: cfg.Swap, Call: s.synced.request, Pull: s.Pull, Kill: s.synced.kill, LeaseEnded: cfg.LeaseEnded, Again: cfg.Again,
-		Lock: new(keyed.Mutex).Lock, Sleep: wake.After, Token: rand.Text,
+		Lock: new(syncs.KeyedMutex).Lock, Sleep: syncs.After, Token: rand.Text,
 	}
 	return s.synced
 }
@@ -132,7 +131,7 @@ func (s *SyncStore) Watch(ctx context.Context) {
 	var watched sync.Map // by directory
 	defer watchers.Wait()
 
-	for wake.Tick(ctx, time.Second) {
+	for syncs.Tick(ctx, time.Second) {
 		for _, dir := range devicesIn(s.store.Dir) {
 			if _, known := watched.LoadOrStore(dir, true); known {
 				continue
@@ -150,7 +149,7 @@ func (s *SyncStore) Watch(ctx context.Context) {
 
 func (s *SyncStore) keepWriteThrough(ctx context.Context, dir string) {
 	warn := s.warnOnce(keyOf(dir), "a synchronous volume may hang if it loses its copy")
-	for wake.Tick(ctx, 250*time.Millisecond) {
+	for syncs.Tick(ctx, 250*time.Millisecond) {
 		if err := (drbd.Device{Dir: dir}).KeepWriteThrough(); err != nil {
 			warn(err)
 		}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
@@ -69,7 +69,7 @@ func awaitSmaller(t *testing.T, file string, bytes int64) {
 
 	var stat unix.Stat_t
 	for unix.Stat(file, &stat) != nil || stat.Blocks*512 >= bytes {
-		if !wake.After(ctx, 10*time.Millisecond) {
+		if !syncs.After(ctx, 10*time.Millisecond) {
 			t.Fatalf("%s still takes %dMi", file, stat.Blocks>>11)
 		}
 	}

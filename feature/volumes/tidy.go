@@ -16,7 +16,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
 )
@@ -119,7 +119,7 @@ func (k Known) isSpare(d *record.Data) bool {
 
 // Run calls Tidy every minute.
 func (s *Store) Run(ctx context.Context) error {
-	for wake.After(ctx, time.Minute) {
+	for syncs.After(ctx, time.Minute) {
 		if err := s.Tidy(ctx, time.Minute); err != nil {
 			s.Log.Warn("can't remove old data of volumes", "error", err)
 		}

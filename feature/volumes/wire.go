@@ -16,7 +16,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/volumes/mirror"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -181,7 +181,7 @@ func (s *Store) authorize(ctx context.Context, from crdt.MachineID, r *round) er
 			}
 			return nil
 		}
-		if !wake.After(ctx, 20*time.Millisecond) {
+		if !syncs.After(ctx, 20*time.Millisecond) {
 			return api.Errorf(api.Unauthorized, "the receiver does not expect this data from this machine")
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // as is in use.
 func Trim(ctx context.Context) {
 	burst := true
-	for before := readUse(); wake.Tick(ctx, trimEvery); {
+	for before := readUse(); syncs.Tick(ctx, trimEvery); {
 		now := readUse()
 		burst = burst || now.busySince(before)
 		if now.wastes(before) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/printable"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -47,7 +47,7 @@ func New(screen io.Writer, width func() int, format func(time.Duration) string) 
 
 // Run draws the line until the context ends, and then erases it.
 func (m *Meter) Run(ctx context.Context) {
-	for wake.After(ctx, refresh) {
+	for syncs.After(ctx, refresh) {
 		m.draw()
 	}
 

@@ -10,7 +10,6 @@ import (
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/level"
-	"starling.dev/starling/kinds/machine/keyproof"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -49,7 +48,7 @@ func vet(r lifecycle.Report) bool {
 	if err != nil || len(key) != wireGuardKeySize || base64.StdEncoding.EncodeToString(key) != out.String("status.wireguard.key") {
 		maps.DeleteFunc(out, func(path, _ string) bool { return api.Below(path, "status.wireguard") })
 	}
-	if !keyproof.Holds(out.String(fieldKeyProof), key, r.Prefix) {
+	if !isKeyProof(out.String(fieldKeyProof), key, r.Prefix) {
 		delete(out, fieldKeyProof)
 	}
 	return true

@@ -13,7 +13,6 @@ import (
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/kindtest"
-	"starling.dev/starling/kinds/machine/keyproof"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -44,7 +43,7 @@ func TestOnlyTheOwnerOfAWireGuardKeyGetsItsTunnel(t *testing.T) {
 		for _, m := range c.All { // both are members, and report all that the owner does
 			out := api.Fields{
 				"status.wireguard.key": api.Str(base64.StdEncoding.EncodeToString(key.PublicKey().Bytes())), "status.wireguard.port": "51820",
-				fieldKeyProof: api.Str(keyproof.Make([32]byte(key.Bytes()), prefixOf(owner))),
+				fieldKeyProof: api.Str(ProveKey([32]byte(key.Bytes()), prefixOf(owner))),
 			}
 			vet(lifecycle.Report{Step: "wireguard", Outputs: out, Prefix: prefixOf(m.Key.Name), Routed: true})
 			m.Results["wireguard"] = lifecycle.Result{Outputs: out, Phase: lifecycle.PhaseDone, Executor: m.Key.Name, Untrusted: true}

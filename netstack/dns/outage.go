@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"starling.dev/starling/internal/neterr"
+	"starling.dev/starling/internal/netutil"
 )
 
 const (
@@ -56,7 +56,7 @@ func (s *streak) note(servers []string, q *dns.Msg, err error, now time.Time) {
 	}
 	s.outage.Queries++
 	s.last, s.refused = now, nil
-	if neterr.AllRefused(err) {
+	if netutil.AllRefused(err) {
 		s.refused = q.Copy()
 	}
 	if !errors.Is(err, errRejected) {

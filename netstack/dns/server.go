@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/netstack/dns/dns64"
 	"starling.dev/starling/netstack/linux"
 )
@@ -94,7 +94,7 @@ func (s *Server) Serve(ctx context.Context, udp net.PacketConn, tcp net.Listener
 	defer tcp.Close()
 
 	group, ctx := errgroup.WithContext(ctx)
-	for _, server := range []*dns.Server{{PacketConn: udp}, {Listener: lobby.New(maxConns).Listen(tcp)}} {
+	for _, server := range []*dns.Server{{PacketConn: udp}, {Listener: netutil.NewLobby(maxConns).Listen(tcp)}} {
 		group.Go(func() error { return s.serveSocket(ctx, server) })
 	}
 	select {

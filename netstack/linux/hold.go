@@ -14,7 +14,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
 )
@@ -106,7 +106,7 @@ func (h *Holder) takeFree(list []netip.Addr) error {
 			errs[i] = h.take(a)
 		case h.blocked[a].by == "":
 			h.blocked[a] = conflict{users[i], time.Now()}
-			wake.Signal(h.refused)
+			syncs.Signal(h.refused)
 			h.n.log.Info("the address of a load balancer is in use; waiting", "address", a, "by", users[i])
 		case slices.Contains(h.awaited, a):
 			h.blocked[a] = conflict{users[i], time.Now()}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // TestHolderLeavesAddressesInUseAlone shows that a machine takes neither its own address nor a neighbour's, and takes
@@ -69,7 +69,7 @@ func TestHolderWinsNeighboursBack(t *testing.T) {
 	for round := range 6 { // more than the advertisements of a new address
 		neighbour.sh(t, "ip neighbour replace 10.64.7.3 dev eth0 nud reachable lladdr "+other)
 		for strings.Contains(neighbour.sh(t, "ip neighbour show 10.64.7.3"), other) {
-			if !wake.After(ctx, 100*time.Millisecond) {
+			if !syncs.After(ctx, 100*time.Millisecond) {
 				t.Fatalf("in round %d, the neighbour keeps the other machine's address", round)
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
 )
@@ -205,7 +205,7 @@ func (n *Network) advertise(ctx context.Context, g *errgroup.Group) error {
 	g.Go(func() error {
 		for {
 			n.advertiseDue(conn, link)
-			if !wake.After(ctx, advertiseInterval) {
+			if !syncs.After(ctx, advertiseInterval) {
 				return ctx.Err()
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // WatchAddresses calls changed when the machine gains or loses an address that other machines can
@@ -24,7 +24,7 @@ func (n *Network) WatchAddresses(ctx context.Context, changed func()) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return w.read(ctx, f, pending) })
 	g.Go(func() error {
-		for wake.On(ctx, pending) {
+		for syncs.Await(ctx, pending) {
 			changed()
 		}
 		return ctx.Err()

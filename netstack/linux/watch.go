@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 )
 
@@ -97,7 +97,7 @@ func (w watch) read(ctx context.Context, f *os.File, changed chan<- struct{}) er
 			w.dropped()
 		}
 		if err != nil || w.anyMatters(buf[:size]) {
-			wake.Signal(changed)
+			syncs.Signal(changed)
 		}
 	}
 }
@@ -167,12 +167,12 @@ func isLease(kind uint16, payload []byte) bool {
 }
 
 func (n *Network) repairOn(ctx context.Context, changed <-chan struct{}, pods *touched) error {
-	for wake.On(ctx, changed) {
-		if !wake.After(ctx, repairDelay) {
+	for syncs.Await(ctx, changed) {
+		if !syncs.After(ctx, repairDelay) {
 			return ctx.Err()
 		}
 		n.repair(ctx, pods)
-		if !wake.After(ctx, repairPause-repairDelay) {
+		if !syncs.After(ctx, repairPause-repairDelay) {
 			return ctx.Err()
 		}
 	}

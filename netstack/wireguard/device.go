@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -64,7 +64,7 @@ func (d *Device) String() string { return "wireguard " + d.cfg.Link }
 
 // Run records which peers are heard, and chooses their endpoints, until the context ends. It then closes the device.
 func (d *Device) Run(ctx context.Context) error {
-	for wake.Tick(ctx, sampling) {
+	for syncs.Tick(ctx, sampling) {
 		d.review()
 	}
 	d.steering.stop()

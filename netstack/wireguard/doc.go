@@ -18,7 +18,7 @@
 // The kernel's device outlives the process, and the next process adopts it. The device in this
 // process and the forwarders end with it, and their tunnels work again within seconds after the next start.
 //
-// Each end reports when it last received a packet from the other. Package feature/diagnose/tunnels compares both
+// Each end reports when it last received a packet from the other. Package feature/diagnose compares both
 // reports, and names the side that receives nothing.
 //
 // Start reading at config.go, then device.go, peers.go, kernel.go and process.go (the two kinds of

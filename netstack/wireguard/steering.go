@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/wireguard/udpstream"
 )
 
@@ -53,7 +53,7 @@ func (s *steering) check(machine string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if w := s.watchLocked(machine); w != nil {
-		wake.Signal(w.changed)
+		syncs.Signal(w.changed)
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *steering) review(list []Tunnel) {
 		case w == nil && (t.stalled || t.Forwarded):
 			s.watchLocked(t.Machine)
 		case w != nil && isAstray(t, w.forwarder):
-			wake.Signal(w.astray)
+			syncs.Signal(w.astray)
 		}
 	}
 }

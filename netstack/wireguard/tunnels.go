@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv6"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 )
 
@@ -59,7 +59,7 @@ func (d *Device) Probe(ctx context.Context) ([]Tunnel, error) {
 				asked = true
 			}
 		}
-		if !asked || !wake.After(ctx, polling) {
+		if !asked || !syncs.After(ctx, polling) {
 			break
 		}
 	}

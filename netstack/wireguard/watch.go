@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/wireguard/udpstream"
 )
 
@@ -49,7 +49,7 @@ const (
 
 func (w *watch) run() {
 	for pause := recheckMin; w.ctx.Err() == nil; {
-		wake.After(w.ctx, polling) // one check serves a burst of changes
+		syncs.After(w.ctx, polling) // one check serves a burst of changes
 		select {
 		case <-w.changed:
 		default:
@@ -185,7 +185,7 @@ func (w *watch) checkForwarded() verdict {
 	if !w.directAddr().IsValid() {
 		return forwarded
 	}
-	wake.After(w.ctx, w.delay(t))
+	syncs.After(w.ctx, w.delay(t))
 	t, _ = w.tunnel()
 	if addr := w.directAddr(); addr.IsValid() && t.Forwarded && w.leave(f, netip.AddrPortFrom(addr, t.Endpoint.Port())) {
 		return settled
@@ -213,7 +213,7 @@ func (w *watch) leave(f *udpstream.Forwarder, endpoint netip.AddrPort) bool {
 		return false
 	}
 
-	wake.After(w.ctx, drain)
+	syncs.After(w.ctx, drain)
 	w.answersDirectly(answerWait) // the handshake is proof enough, and a firewall may drop echo requests
 	f.Mute(false)
 	return true
@@ -226,7 +226,7 @@ func (w *watch) answersDirectly(within time.Duration) bool {
 	t := before
 	for range within / polling {
 		w.device.echo(t.Peer)
-		if !wake.After(w.ctx, polling) {
+		if !syncs.After(w.ctx, polling) {
 			return false
 		}
 		if t, _ = w.tunnel(); t.Forwarded || t.Received > before.Received {
@@ -242,7 +242,7 @@ func (w *watch) handshakesAt(endpoint netip.AddrPort) bool {
 		return false
 	}
 	for range answerWait / polling {
-		if !wake.After(w.ctx, polling) {
+		if !syncs.After(w.ctx, polling) {
 			return false
 		}
 		if t, _ := w.tunnel(); !t.Handshake.IsZero() {

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/peer/engine/note"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
 )
@@ -29,9 +28,9 @@ type loader struct {
 }
 
 // noteOf returns the engine's current facts about an object, without decoding it.
-func (e *loader) noteOf(t *tracked) note.Note {
+func (e *loader) noteOf(t *tracked) Note {
 	_, moved := e.router.moved[t.ref]
-	return note.Note{Life: t.life, Gone: t.gone, Moved: moved || e.indexed(t), Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
+	return Note{Life: t.life, Gone: t.gone, Moved: moved || e.indexed(t), Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
 }
 
 // indexed reports whether others may look for an object in an index that a note can't restore.
@@ -46,8 +45,8 @@ func (e *loader) indexed(t *tracked) bool {
 }
 
 // facts computes the correct note of an object from its folded state.
-func (e *loader) facts(t *tracked) note.Note {
-	n := note.Note{Gone: t.gone}
+func (e *loader) facts(t *tracked) Note {
+	n := Note{Gone: t.gone}
 	o, ok := e.replica.State().Object(t.ref)
 	if !ok {
 		return n
@@ -75,13 +74,13 @@ func (e *Engine) Notes() func(crdt.Ref) string {
 // noted is an object from a checkpoint, with its note.
 type noted struct {
 	ref crdt.Ref
-	note.Note
+	Note
 }
 
 // noteRead decodes an object's note from a checkpoint, and reports whether some of the object's
 // results are among the latest.
 func (e *loader) noteRead(ref crdt.Ref, text string) (recent bool, err error) {
-	n, err := note.Decode(text)
+	n, err := DecodeNote(text)
 	e.noted = append(e.noted, noted{ref, n})
 	return n.Recent, err
 }

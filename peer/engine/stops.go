@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/kinds"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer/engine/stoporder"
 	"starling.dev/starling/peer/registry"
 )
 
@@ -73,7 +72,7 @@ func (op operation) slack() time.Duration {
 // stops finds the pods that a stop waits for. It is valid until the state changes.
 type stops struct {
 	e      *evaluator
-	orders map[orderKey]stoporder.Order
+	orders map[orderKey]stopOrder
 }
 
 // orderKey identifies the pods that have the same order.
@@ -100,7 +99,7 @@ func (e *evaluator) awaitDependants(t *tracked, eval *lifecycle.Evaluation, v *v
 	s.follow(e.table.objects[crdt.Ref(w.awaited.Key)], v)
 	for i := range eval.Steps {
 		if step := &eval.Steps[i]; step.Step == containerStep && eval.Verdict == lifecycle.Progressing {
-			step.State, step.Machine = lifecycle.StateUndoing, stoporder.Host(t.snap())
+			step.State, step.Machine = lifecycle.StateUndoing, machineWithContainers(t.snap())
 			step.For, step.Until, step.Message = w.awaited.Key.String(), w.until, ""
 		}
 	}
@@ -113,7 +112,7 @@ func StopWaits(q Queries) func(api.Key) bool {
 	s := stops{e: q.e.evaluator}
 	return func(key api.Key) bool {
 		t := q.e.table.objects[crdt.Ref(key)]
-		if t == nil || t.life == 0 || !wasReadyOn(t.snap(), stoporder.Host(t.snap())) {
+		if t == nil || t.life == 0 || !wasReadyOn(t.snap(), machineWithContainers(t.snap())) {
 			return false
 		}
 
@@ -166,7 +165,7 @@ func (s *stops) mayHaveToWait(t *tracked) bool {
 	o := t.snap()
 	index := s.e.table.indexOf(byRequirement, t.ref.Kind)
 	isRequired := slices.ContainsFunc(termsOf(o), func(term string) bool { return len(index.objects[term]) > 0 })
-	return (isRequired || stoporder.IsAgent(o)) && s.e.membership.member(stoporder.Host(o)).Alive
+	return (isRequired || isAgent(o)) && s.e.membership.member(machineWithContainers(o)).Alive
 }
 
 // isDue reports whether the containers of a pod have to end, and their machine has not begun with that.
@@ -176,7 +175,7 @@ func (s *stops) isDue(t *tracked) bool {
 	}
 
 	o := t.snap()
-	host, action := stoporder.Host(o), t.running[containerStep]
+	host, action := machineWithContainers(o), t.running[containerStep]
 	hasBegun := (action != nil && action.undo) || o.Results[containerStep].Code == api.UndoFailed
 	if host == "" || hasBegun || s.e.skips(t, o, containerStep) {
 		return false
@@ -192,7 +191,7 @@ func (s *stops) operationOf(t *tracked) operation {
 	}
 
 	o := t.snap()
-	host := stoporder.Host(o)
+	host := machineWithContainers(o)
 	if host == "" || !s.e.membership.member(host).Alive || s.e.skips(t, o, containerStep) {
 		return operation{}
 	}
@@ -226,7 +225,7 @@ func (s *stops) isDown(t *tracked) bool {
 
 // follow repeats an evaluation when the operation of a pod may change.
 func (s *stops) follow(t *tracked, v *view) {
-	host := stoporder.Host(t.snap())
+	host := machineWithContainers(t.snap())
 	v.Member(host)
 	v.Follow(api.Key{Kind: "Machine", Name: host})
 	v.Follow(api.Key(t.ref))
@@ -247,14 +246,14 @@ func (s *stops) first(t *tracked, op operation) *lifecycle.Object {
 }
 
 // order returns the order of a pod, and of those pods of its operation that it may have to wait for.
-func (s *stops) order(t *tracked, op operation) stoporder.Order {
-	key := orderKey{op, podkind.Owner(t.snap()), stoporder.Host(t.snap())}
+func (s *stops) order(t *tracked, op operation) stopOrder {
+	key := orderKey{op, podkind.Owner(t.snap()), machineWithContainers(t.snap())}
 	if known, ok := s.orders[key]; ok {
 		return known
 	}
 
 	candidates := []*tracked{t}
-	if stoporder.IsAgent(t.snap()) {
+	if isAgent(t.snap()) {
 		candidates = append(candidates, slices.DeleteFunc(s.e.table.hosted(key.host), func(other *tracked) bool {
 			return op.down && other.ref.Namespace != t.ref.Namespace
 		})...)
@@ -279,7 +278,7 @@ func (s *stops) order(t *tracked, op operation) stoporder.Order {
 		}
 	}
 
-	order := stoporder.Among(pods, s.e.findRequired)
+	order := stopOrderAmong(pods, s.e.findRequired)
 	put(&s.orders, key, order)
 	return order
 }
@@ -293,7 +292,7 @@ func ShutdownOrder(q Queries) map[string][]string {
 		}
 	}
 
-	order := stoporder.Among(pods, q.e.evaluator.findRequired)
+	order := stopOrderAmong(pods, q.e.evaluator.findRequired)
 	after := map[string][]string{}
 	for _, p := range pods {
 		for other := range order.Before(p) {

@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -36,7 +36,7 @@ func (t *Transport) accept(ctx context.Context, tasks *sync.WaitGroup) error {
 			// The process may be out of file descriptors. Open connections still work, so
 			// try again later.
 			t.cfg.Log.Warn("accept a connection", "err", err)
-			wake.After(ctx, backoff.Next())
+			syncs.After(ctx, backoff.Next())
 			continue
 		}
 		backoff.Reset()

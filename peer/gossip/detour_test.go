@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // eventually polls, for states that no callback reports.
@@ -17,7 +17,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), testDeadline)
 	defer cancel()
 	for !ok() {
-		if !wake.After(ctx, 10*time.Millisecond) {
+		if !syncs.After(ctx, 10*time.Millisecond) {
 			t.Fatalf("waited %s for: %s", testDeadline, what)
 		}
 	}

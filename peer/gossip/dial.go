@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -201,7 +201,7 @@ func (d *dial) yieldToDirect(ctx context.Context) error {
 	}
 
 	for waited := time.Duration(0); waited < usualWayFirst && d.handshakes.Load() > 0 && ctx.Err() == nil; waited += poll {
-		wake.After(ctx, poll)
+		syncs.After(ctx, poll)
 	}
 	return ctx.Err()
 }

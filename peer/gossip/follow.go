@@ -9,12 +9,12 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // notify calls OnMember and OnPeers after each change of the table, until ctx ends.
 func (m *Membership) notify(ctx context.Context) error {
-	for wake.On(ctx, m.table.wake) {
+	for syncs.Await(ctx, m.table.wake) {
 		members, rows := m.table.take()
 		for _, member := range members {
 			m.cfg.Log.Debug("member", "machine", member.Name, "id", member.ID.String(), "alive", member.Alive, "addr", member.Addr.String())
@@ -34,7 +34,7 @@ func (m *Membership) notify(ctx context.Context) error {
 func (m *Membership) rejoin(ctx context.Context) error {
 	t := m.cfg.Timing
 	// Spread out the machines that boot together.
-	if !wake.After(ctx, rand.N(t.RejoinMin/4+1)) {
+	if !syncs.After(ctx, rand.N(t.RejoinMin/4+1)) {
 		return nil
 	}
 	backoff, wasAlone := retry.Backoff{First: t.RejoinMin, Max: t.RejoinMax}, true
@@ -103,8 +103,8 @@ func (m *Membership) join(id crdt.MachineID) bool {
 // log changes.
 func (m *Membership) Recheck() {
 	m.table.retain(m.cfg.Admitted)
-	wake.Signal(m.again)
-	wake.Signal(m.removal)
+	syncs.Signal(m.again)
+	syncs.Signal(m.removal)
 }
 
 // followAddress checks this machine's address periodically and after Readdress. It
@@ -155,7 +155,7 @@ func (m *Membership) Reached(local, remote netip.Addr) {
 
 // Readdress requests a check of the advertised address. Call it when the machine's
 // addresses may have changed. It is cheap to call often.
-func (m *Membership) Readdress() { wake.Signal(m.readdr) }
+func (m *Membership) Readdress() { syncs.Signal(m.readdr) }
 
 // targets returns up to 16 addresses of other machines.
 func (m *Membership) targets() []netip.Addr { return m.table.addresses(16) }

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // The limits for connections whose peer is not authenticated yet. Together these
@@ -20,7 +20,7 @@ const (
 // guest is a connection whose peer is not authenticated yet.
 type guest struct {
 	net.Conn
-	place *lobby.Guest
+	place *netutil.Guest
 	known atomic.Bool
 	read  int
 	via   crdt.MachineID // see [rawConn]

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 func TestUnwantedConnectionIsClosedAlthoughItCarriesData(t *testing.T) {
@@ -42,9 +42,9 @@ func TestConnectionThatIsNeededAgainLingersLonger(t *testing.T) {
 			t.Fatal(err)
 		}
 		s2.wait(t, "the frame", func() bool { return len(s2.got[keyID(1)]) > round })
-		for len(s1.Connected()) > 0 && wake.After(t.Context(), time.Millisecond) {
+		for len(s1.Connected()) > 0 && syncs.After(t.Context(), time.Millisecond) {
 		}
-		wake.After(t.Context(), short.Linger) // a frame right after the end would count as a leftover
+		syncs.After(t.Context(), short.Linger) // a frame right after the end would count as a leftover
 
 		s1.Transport.mu.Lock()
 		doublings = append(doublings, s1.Transport.peers[keyID(2)].returns)

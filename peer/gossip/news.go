@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // news reports which peers are connected to a callback that may be slow. It drops a change
@@ -27,12 +27,12 @@ func (n *news) set(id crdt.MachineID, connected bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.now[id] = connected
-	wake.Signal(n.wake)
+	syncs.Signal(n.wake)
 }
 
 // tell calls the callback for each change until ctx ends.
 func (n *news) tell(ctx context.Context, callback func(crdt.MachineID, bool)) {
-	for wake.On(ctx, n.wake) {
+	for syncs.Await(ctx, n.wake) {
 		for id, connected := range n.take() {
 			if callback != nil {
 				callback(id, connected)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 )
 
 // The protocol "starling-passage/1" prepares a socket for a further handshake. After mutual TLS, the dialer sends one
@@ -111,7 +111,7 @@ func (p *passages) admits(via crdt.MachineID) bool {
 }
 
 func newPassages(t *Transport) passages {
-	return passages{t: t, carried: splicer{places: lobby.New(maxCarried), idle: carriedIdle}}
+	return passages{t: t, carried: splicer{places: netutil.NewLobby(maxCarried), idle: carriedIdle}}
 }
 
 // serve answers the request on a member's connection, and owns the connection.

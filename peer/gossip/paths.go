@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -120,7 +120,7 @@ func (p *Paths) dialed(id crdt.MachineID, address, advertised string) {
 func (p *Paths) detoured(id crdt.MachineID) {
 	before := p.routes.update(id, func(r *route) { r.indirect, r.detoured = true, time.Now() })
 	if !before.indirect {
-		wake.Signal(p.retry)
+		syncs.Signal(p.retry)
 	}
 }
 

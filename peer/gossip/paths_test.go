@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -173,7 +173,7 @@ func TestCarrierConnectsOnlyToMembers(t *testing.T) {
 func TestCarrierIsBounded(t *testing.T) {
 	p := startPlaces(t, 3)
 	carrier := PathsOf(p.m[3].Transport)
-	carrier.passages.carried.places = lobby.New(4)
+	carrier.passages.carried.places = netutil.NewLobby(4)
 	p.open(1, 3)
 	p.open(2, 3)
 	p.connect(1, 3)

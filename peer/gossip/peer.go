@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -35,8 +35,8 @@ type peer struct {
 	returns int
 }
 
-func (p *peer) poke()  { wake.Signal(p.kick) }
-func (p *peer) hurry() { wake.Signal(p.rush) }
+func (p *peer) poke()  { syncs.Signal(p.kick) }
+func (p *peer) hurry() { syncs.Signal(p.rush) }
 
 func (t *Transport) addPeerLocked(id crdt.MachineID) *peer {
 	p := &peer{id: id, queue: newQueue(), kick: make(chan struct{}, 1), rush: make(chan struct{}, 1)}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The limits of the send queue of one peer.
@@ -62,7 +62,7 @@ func (q *queue) push(f frame, control bool) error {
 		return ErrQueueFull
 	case control:
 		q.control = append(q.control, f)
-		wake.Signal(q.urgent)
+		syncs.Signal(q.urgent)
 	default:
 		q.bulk = append(q.bulk, f)
 		q.bytes += f.size()
@@ -71,7 +71,7 @@ func (q *queue) push(f frame, control bool) error {
 	return nil
 }
 
-func (q *queue) signal() { wake.Signal(q.wake) }
+func (q *queue) signal() { syncs.Signal(q.wake) }
 
 // take moves waiting frames to b, control frames first, until b has at least limit bytes or
 // the queue is empty. It returns the number of data frames. These frames are lost if the

@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // rekey changes the gossip key after each removal. Each machine first waits for a random
 // time, so that usually only one of them makes a new key.
 func (m *Membership) rekey(ctx context.Context) error {
-	for wake.On(ctx, m.removal) {
+	for syncs.Await(ctx, m.removal) {
 		if !m.keys.outdated() && len(m.keys.ring.GetKeys()) == 1 {
 			continue
 		}
-		if m.keys.outdated() && !wake.After(ctx, rand.N(m.cfg.Timing.Rekey)) {
+		if m.keys.outdated() && !syncs.After(ctx, rand.N(m.cfg.Timing.Rekey)) {
 			return nil
 		}
 		if m.keys.outdated() {
@@ -24,7 +24,7 @@ func (m *Membership) rekey(ctx context.Context) error {
 			}
 			m.spreadKey(ctx)
 		}
-		if !wake.After(ctx, 5*m.cfg.Timing.Rekey) {
+		if !syncs.After(ctx, 5*m.cfg.Timing.Rekey) {
 			return nil
 		}
 		if err := m.keys.keep(1); err != nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/netutil"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -100,9 +100,9 @@ func TestPassedOnConnectionsAreBounded(t *testing.T) {
 		return ended
 	}
 
-	<-open(&splicer{places: lobby.New(1), idle: time.Millisecond})
+	<-open(&splicer{places: netutil.NewLobby(1), idle: time.Millisecond})
 
-	crowded := &splicer{places: lobby.New(1), idle: time.Hour}
+	crowded := &splicer{places: netutil.NewLobby(1), idle: time.Hour}
 	select {
 	case <-open(crowded):
 	case <-open(crowded):
@@ -122,7 +122,7 @@ func TestAPersonIsPassedOnAlthoughTheLastAddressIsStale(t *testing.T) {
 	member := startStream(t, 2, b, trust, func(c *TransportConfig) {
 		relayTo(1)(c)
 		c.Lookup = func(crdt.MachineID) []string {
-			wake.After(t.Context(), 1200*time.Millisecond) // the latency of a far way
+			syncs.After(t.Context(), 1200*time.Millisecond) // the latency of a far way
 			return []string{manager.addr()}
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -37,7 +37,7 @@ func (p *Paths) retryDirect(ctx context.Context) {
 		}
 		_ = round.Wait()
 		due = time.After(jitter(2 * timing.RedialMax))
-		wake.After(ctx, timing.RedialMax/10) // bounds the cost of many signals
+		syncs.After(ctx, timing.RedialMax/10) // bounds the cost of many signals
 	}
 }
 

@@ -6,14 +6,13 @@ import (
 	"net/netip"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/splice"
+	"starling.dev/starling/internal/netutil"
 )
 
 // splicer copies between pairs of connections.
 type splicer struct {
 	// places bounds the pairs. When it is full, the source that has the most loses a quiet one.
-	places *lobby.Lobby
+	places *netutil.Lobby
 	// idle ends a pair on which nothing has passed in either direction.
 	idle time.Duration
 }
@@ -34,5 +33,5 @@ func (s *splicer) splice(ctx context.Context, source netip.Addr, near, far net.C
 		place.Touch()
 		watchdog.Reset(s.idle)
 	}
-	_ = splice.Join(near, far, splice.Config{EndTogether: true, OnRead: active}) // both ends notice a broken connection
+	_ = netutil.Splice(near, far, netutil.SpliceConfig{EndTogether: true, OnRead: active}) // both ends notice a broken connection
 }

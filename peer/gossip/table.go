@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // maxOutsiders limits how many machines outside the cluster are remembered.
@@ -98,7 +98,7 @@ func (t *table) setLocked(r *record, m Member) {
 	r.Member = m
 	t.changed[m.ID] = m
 	t.putLocked(rowOf(m, t.known[m.ID]))
-	wake.Signal(t.wake)
+	syncs.Signal(t.wake)
 }
 
 // putLocked fills in a row's Found and stores the row. If it has changed, it must be saved.
@@ -110,7 +110,7 @@ func (t *table) putLocked(row Known) {
 
 	if t.known[row.ID] != row {
 		t.known[row.ID], t.knownChanged = row, true
-		wake.Signal(t.wake)
+		syncs.Signal(t.wake)
 	}
 }
 
@@ -177,7 +177,7 @@ func (t *table) doubtLocked(r *record) {
 	}
 	r.verified = true
 	t.doubted = append(t.doubted, r.ID)
-	wake.Signal(t.doubts)
+	syncs.Signal(t.doubts)
 }
 
 // takeDoubted returns the members to verify. Call [table.judge] for each of them.
@@ -246,7 +246,7 @@ func (t *table) retain(admitted func(crdt.MachineID) bool) {
 	maps.DeleteFunc(t.known, func(id crdt.MachineID, _ Known) bool { return !admitted(id) })
 	if len(t.known) != before {
 		t.knownChanged = true
-		wake.Signal(t.wake)
+		syncs.Signal(t.wake)
 	}
 }
 

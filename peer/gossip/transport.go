@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/netutil"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -24,8 +24,8 @@ type Transport struct {
 	tls     secrets
 	api     *listener
 	gossip  *listener
-	lobby   *lobby.Lobby  // limits the guests
-	sent    atomic.Uint64 // bytes of frames
+	lobby   *netutil.Lobby // limits the guests
+	sent    atomic.Uint64  // bytes of frames
 	traffic traffic
 	pings   pings
 	ready   chan struct{} // closed once connections are accepted
@@ -62,7 +62,7 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 		cfg:     cfg,
 		self:    identity.IDOf(cfg.Key.Public().(ed25519.PublicKey)),
 		tls:     tls,
-		lobby:   lobby.New(maxGuests),
+		lobby:   netutil.NewLobby(maxGuests),
 		ready:   make(chan struct{}),
 		news:    newNews(),
 		clones:  newClones(),
@@ -73,7 +73,7 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 	}
 	t.refuseGossipWhenWithdrawn(tls.server)
 	t.pings.waiting = map[uint64]chan struct{}{}
-	t.relay = &relay{t: t, splicer: splicer{places: lobby.New(maxRelayed), idle: relayIdle}}
+	t.relay = &relay{t: t, splicer: splicer{places: netutil.NewLobby(maxRelayed), idle: relayIdle}}
 	t.paths = newPaths(t)
 	t.api, t.gossip = newListener(t), newListener(t)
 	return t, nil
@@ -162,7 +162,7 @@ func (t *Transport) closeAll() {
 // other machines only to send something. Call SetPeers whenever membership changes, even
 // with the same list: it ends the backoff before the next dial.
 func (t *Transport) SetPeers(ids []crdt.MachineID) {
-	wake.Signal(t.paths.retry) // a machine may have a new address
+	syncs.Signal(t.paths.retry) // a machine may have a new address
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, p := range t.peers {

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // patience is the number of failed attempts in a row after which a member is silent even if
@@ -23,7 +23,7 @@ const maxReaching = 64
 func (m *Membership) verify(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	for wake.On(ctx, m.table.doubts) {
+	for syncs.Await(ctx, m.table.doubts) {
 		for _, id := range m.table.takeDoubted() {
 			tasks.Go(func() { m.settle(ctx, id) })
 		}
@@ -49,7 +49,7 @@ func (m *Membership) settle(ctx context.Context, id crdt.MachineID) {
 		if failed%patience == doubtsFrom && m.cfg.OnUnreachable != nil {
 			m.cfg.OnUnreachable(id)
 		}
-		if ctx.Err() != nil || m.table.judge(id, failed) || !wake.After(ctx, jitter(backoff.Next())) {
+		if ctx.Err() != nil || m.table.judge(id, failed) || !syncs.After(ctx, jitter(backoff.Next())) {
 			return
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer/registry/rules"
 )
 
 // Fields that the registry reads of every object: its target, and the identity of its parent.
@@ -29,7 +28,7 @@ func Define(o *lifecycle.Object) (Custom, bool) {
 	if !ok {
 		return Custom{}, false
 	}
-	set, problems := rules.Compile(table, o.Fields)
+	set, problems := compileRules(table, o.Fields)
 	kind := lifecycle.Kind{Table: table}
 	kind.Targets, kind.Loops = custom.Lifecycle(table.Name, o.Fields)
 	for _, l := range kind.Loops {
@@ -91,7 +90,7 @@ func checkKind(f api.Fields) []api.Problem {
 	if !ok {
 		panic("unreachable: x is free, and may be the name of a kind")
 	}
-	if _, problems := rules.Compile(table, f); len(problems) > 0 {
+	if _, problems := compileRules(table, f); len(problems) > 0 {
 		return problems
 	}
 	targets, list := custom.Lifecycle(table.Name, f)

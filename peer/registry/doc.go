@@ -3,4 +3,12 @@
 //
 // [Register] depends on nothing but these objects. So all peers that know the same ones get the same
 // kinds, and reject the same invalid definitions. Start with [Register].
+//
+// The part in rules*.go checks objects of custom kinds against the rules of their Kind object. A rule is a CEL expression
+// (https://cel.dev) that is true for a valid object.
+//
+// All peers reach the same verdict. The environment depends only on the cluster's level and holds
+// only CEL's standard functions. [compileRules] refuses whatever could differ between machines:
+// fractions, and times in named zones. Maps iterate in the order of their keys, and the cost of an
+// evaluation is bounded. An evaluation that fails breaks the rule.
 package registry

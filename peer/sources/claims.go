@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/peer"
 )
@@ -32,5 +32,5 @@ func WithoutFalseClaims[T claim](
 		}
 		return nil
 	})
-	return slices.DeleteFunc(list, func(item T) bool { return doubtful(item) && placed[wire.KeyOf(item.GetKey())] != item.GetMachine() }), err
+	return slices.DeleteFunc(list, func(item T) bool { return doubtful(item) && placed[rpc.KeyOf(item.GetKey())] != item.GetMachine() }), err
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/internal/fanout"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Clients holds a client for each member that can be called, by name.
@@ -17,7 +17,7 @@ type Clients map[string]apiv1connect.StarlingClient
 // fail are added to unreachable.
 func (o Clients) Ask(unreachable *[]string, question func(apiv1connect.StarlingClient) (take func(), err error)) (wait func()) {
 	var mu sync.Mutex
-	return fanout.Start(slices.Collect(maps.Keys(o)), fanout.All, func(name string) {
+	return syncs.Start(slices.Collect(maps.Keys(o)), syncs.All, func(name string) {
 		take, err := question(o[name])
 		mu.Lock()
 		defer mu.Unlock()

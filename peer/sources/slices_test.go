@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 )
 
@@ -42,7 +42,7 @@ func TestALongReadLetsTheCoreTakeTurns(t *testing.T) {
 				Step: func(_ *peer.Core, i int) {
 					got[len(got)-1]++
 					if i == 0 {
-						wake.After(t.Context(), c.slow)
+						syncs.After(t.Context(), c.slow)
 					}
 				},
 			})

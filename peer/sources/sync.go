@@ -1,7 +1,7 @@
 package sources
 
 import (
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
@@ -16,7 +16,7 @@ func AddSync(c *peer.Core, list []*apiv1.VolumeData) {
 		if role != record.Home && role != record.Replica {
 			continue
 		}
-		seen, exists := c.See(wire.KeyOf(d.GetKey()))
+		seen, exists := c.See(rpc.KeyOf(d.GetKey()))
 		if !exists || !volume.Is(seen.Object.Key) {
 			continue
 		}

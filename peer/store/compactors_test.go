@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The compactors start when tables pile up, stop when they are done, and no value is lost on the way.
@@ -38,7 +38,7 @@ func TestCompactorsRunOnlyWhileTheyHaveWork(t *testing.T) {
 			}
 		}
 		for tries := 0; running() && tries < 3000; tries++ {
-			wake.After(t.Context(), 10*time.Millisecond)
+			syncs.After(t.Context(), 10*time.Millisecond)
 			s.compactors.rest()
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -60,7 +60,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	expiry := time.NewTicker(expiryLook)
 	defer expiry.Stop()
 
-	for wake.After(ctx, pause) {
+	for syncs.After(ctx, pause) {
 		turned, all := f.Core.TurnedHere(), false
 		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
 			if now := allowanceOf(c.Cluster(nil), c.Self().Name); !now.equals(allowed) {

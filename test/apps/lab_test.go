@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // program is the peer that `make apps` has built.
@@ -120,7 +120,7 @@ func (l lab) until(what, pattern string, attempt func() (string, bool)) string {
 		if ok && regexp.MustCompile(pattern).MatchString(out) {
 			return out
 		}
-		if !wake.After(ctx, time.Second) {
+		if !syncs.After(ctx, time.Second) {
 			l.t.Fatalf("%s: want %q, got\n%s", what, pattern, out)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Daemon is a Docker daemon of a test's own.
@@ -83,7 +83,7 @@ func start(t testing.TB, program, network string) Daemon {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	for d.command("docker", "version").Run() != nil {
-		if !wake.After(ctx, 100*time.Millisecond) {
+		if !syncs.After(ctx, 100*time.Millisecond) {
 			t.Fatal("Docker does not answer")
 		}
 	}

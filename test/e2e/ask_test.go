@@ -16,7 +16,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds"
 )
 
@@ -231,7 +231,7 @@ func untilWithin(t testing.TB, limit time.Duration, what string, met func() bool
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), limit) // cleanups use it too
 	defer cancel()
 	for begin := time.Now(); !met(); {
-		if !wake.After(ctx, tick+min(time.Since(begin)/8, 15*tick)) {
+		if !syncs.After(ctx, tick+min(time.Since(begin)/8, 15*tick)) {
 			t.Fatalf("%s: not after %s", what, limit)
 		}
 	}

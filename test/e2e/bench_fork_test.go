@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/feature/containers/testimage"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -118,7 +118,7 @@ func (c *cluster) timeFork(b *testing.B, dir string, files []string) float64 {
 		c.patiently(b, "fork", "shop", "pr", "--host", "pr.test", "--no-wait")
 		password = strings.TrimSpace(c.must(b, 1, "secret", "reveal", "pr/fork-login", "preview"))
 		for began := time.Now(); fetch(files[len(files)-1]) != nil && time.Since(began) < patience; {
-			wake.After(b.Context(), 20*time.Millisecond)
+			syncs.After(b.Context(), 20*time.Millisecond)
 		}
 	})
 	for _, path := range files {

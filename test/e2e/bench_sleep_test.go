@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // BenchmarkWake compares the median time until a sleeping pod on another machine answers with the time that its program needs to
@@ -51,7 +51,7 @@ func (c *cluster) plainStart(b *testing.B) float64 {
 	defer program.Wait()
 	defer program.Process.Kill()
 
-	for time.Since(began) < patience && wake.After(b.Context(), time.Millisecond) {
+	for time.Since(began) < patience && syncs.After(b.Context(), time.Millisecond) {
 		if _, err := c.getOnce(b.Context(), 1, "http://"+address); err == nil {
 			return 1000 * time.Since(began).Seconds()
 		}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // browserTests holds the tests that drive Chromium. With the variable SCREENSHOTS, they save a picture of each page in that directory.
@@ -71,7 +71,7 @@ func (c *cluster) browse(t *testing.T, file string, env ...string) {
 // visit sends requests to the site shop until the test ends, so that its charts have something to show.
 func (c *cluster) visit(t *testing.T) {
 	go func() {
-		for wake.After(t.Context(), 300*time.Millisecond) {
+		for syncs.After(t.Context(), 300*time.Millisecond) {
 			_ = c.lab.Within(2, func() error { // the page shows the failures
 				conn, err := net.DialTimeout("tcp", "127.0.0.1:80", time.Second)
 				if err != nil {
@@ -171,9 +171,9 @@ func BenchmarkDashboard(b *testing.B) {
 		c.apply(b, 1, "alice", fmt.Sprintf(spec, i, replicas, helloImage))
 	}
 	for strings.Count(c.must(b, 1, "get", "pods"), "blocked") < deployments*replicas {
-		wake.After(b.Context(), 5*time.Second)
+		syncs.After(b.Context(), 5*time.Second)
 	}
-	wake.After(b.Context(), 10*time.Second) // the peer writes its checkpoint
+	syncs.After(b.Context(), 10*time.Second) // the peer writes its checkpoint
 	first, all := paint()
 
 	b.ReportMetric(0, "ns/op")

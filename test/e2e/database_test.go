@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // engine is a database of this computer, which a pod runs from mounted directories.
@@ -122,7 +122,7 @@ func (w *writer) start(t testing.TB) {
 	t.Cleanup(func() { <-ended })
 	go func() {
 		defer close(ended)
-		for last := time.Now(); wake.After(t.Context(), 20*time.Millisecond); {
+		for last := time.Now(); syncs.After(t.Context(), 20*time.Millisecond); {
 			if _, err := w.call(fmt.Sprintf(w.insert, w.acked.Load()+1)); err == nil {
 				w.pause.Store(max(w.pause.Load(), int64(time.Since(last))))
 				w.times.Store(w.acked.Load()+1, time.Now())

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // visitorPatience is how long a client of production waits for an answer.
@@ -44,7 +44,7 @@ func (c *cluster) startProduction(t *testing.T) *production {
 	t.Cleanup(func() { <-ended })
 	go func() {
 		defer close(ended)
-		for wake.After(t.Context(), 10*time.Millisecond) {
+		for syncs.After(t.Context(), 10*time.Millisecond) {
 			n := p.acked.Load() + 1
 			_, err := c.sql(address, fmt.Sprintf(postgres.insert, n))
 			if err == nil {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 func TestHealthyWorkloadsRaiseNoAlarm(t *testing.T) {
@@ -41,7 +41,7 @@ func TestHealthyWorkloadsRaiseNoAlarm(t *testing.T) {
 	alarms := falseAlarms{found: map[string]string{}}
 	defer alarms.report(t)
 	for range 15 { // the slowest of the machine's checks of workloads runs once a minute
-		wake.After(ctx, 5*time.Second)
+		syncs.After(ctx, 5*time.Second)
 		alarms.collect(t, c.must(t, 1, "status", "-o", "json"))
 	}
 	for _, key := range strings.Fields(c.must(t, 1, "get", "-o", "name")) {

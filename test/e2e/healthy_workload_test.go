@@ -18,7 +18,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // healthyWorkload is an entry of a file in testdata/healthy. It runs this computer's programs as nobody, with a tmpfs at /tmp.
@@ -118,7 +118,7 @@ func (w healthyWorkload) documents(t *testing.T) (specs []string) {
 func (w healthyWorkload) browse(ctx context.Context, t *testing.T, browser *http.Client) {
 	pause := cmp.Or(w.Pause, 3*time.Second)
 	err := w.round(ctx, browser)
-	for err != nil && wake.After(ctx, pause) {
+	for err != nil && syncs.After(ctx, pause) {
 		t.Logf("site/%s does not work yet: %v", w.Name, err)
 		err = w.round(ctx, browser)
 	}
@@ -126,7 +126,7 @@ func (w healthyWorkload) browse(ctx context.Context, t *testing.T, browser *http
 		t.Errorf("site/%s has never worked: %v", w.Name, err)
 	}
 
-	for err == nil && wake.After(ctx, pause) {
+	for err == nil && syncs.After(ctx, pause) {
 		err = w.round(ctx, browser)
 		if err != nil && ctx.Err() == nil {
 			t.Errorf("site/%s has stopped working: %v", w.Name, err)

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // secrets has a key for each value that the running test has set or was shown. Its lab is searched for them at its end.
@@ -134,7 +134,7 @@ func TestBackupHidesItsCredentials(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	watching.Go(func() {
-		for leaked == nil && wake.After(ctx, 5*tick) {
+		for leaked == nil && syncs.After(ctx, 5*tick) {
 			leaked, watched = findInArguments(allSecrets()), errors.Join(watched, findInArguments([]string{target}))
 		}
 	})

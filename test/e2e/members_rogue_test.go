@@ -23,7 +23,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer/gossip"
 	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/sim/lab"
@@ -102,7 +102,7 @@ func memberCallsEverything(t *testing.T, c *cluster, dir string) {
 			procedure := "/" + apiv1connect.StarlingName + "/" + string(m.Name())
 			answer := postEmpty(t, client, procedure, m.IsStreamingClient() || m.IsStreamingServer())
 
-			refusal := access.Check(access.Member, procedure)
+			refusal := auth.Check(auth.Member, procedure)
 			if refusal != nil && !strings.Contains(answer, refusal.Error()) {
 				t.Errorf("m%d is not refused %s: %q", n, m.Name(), answer)
 			}
@@ -118,7 +118,7 @@ var rogueEdits = []struct{ file, old, new string }{
 	{"daemon/server/ranks.go", "return self.Member", "return self.Member && false"},
 	{"peer/writes.go", `"change the cluster"); fault != nil`, `"change the cluster"); fault != nil && false`},
 	{"peer/identity/manage.go", `preview(l.place(rec)); why != ""`, `preview(l.place(rec)); why != "" && false`},
-	{"daemon/machine/inventory/facts.go", "m.Address = a.String()", `m.Address = os.Getenv("ROGUE_ADDRESS")`},
+	{"daemon/machine/facts.go", "m.Address = a.String()", `m.Address = os.Getenv("ROGUE_ADDRESS")`},
 	{"kinds/machine/wireguard.go", `"strconv"`, `"os"; "strconv"`},
 	{"kinds/machine/wireguard.go", "api.Str(end.Key)", `api.Str(os.Getenv("ROGUE_KEY"))`},
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // If a firewall on the machine drops the pods' traffic, `peer doctor` and `peer why` name the rule and a
@@ -76,7 +76,7 @@ func TestHostFirewallIsNamed(t *testing.T) {
 	defer cancel()
 	for range 3 { // together, they soon repeat enough packets
 		dialing.Go(func() {
-			for wake.After(ctx, tick) {
+			for syncs.After(ctx, tick) {
 				_ = behind.within(connect) // it times out
 			}
 		})

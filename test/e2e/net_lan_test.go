@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/linux/lan"
 	"starling.dev/starling/sim/lab"
 )
@@ -113,7 +113,7 @@ func (c *cluster) moves(t *testing.T, name string, ask func(url string) error, m
 		return s.ready() && s.status("machine") != before.status("machine")
 	})
 	for left := 10; ask(url) != nil; left-- {
-		if left == 0 || !wake.After(t.Context(), moveAsk) {
+		if left == 0 || !syncs.After(t.Context(), moveAsk) {
 			t.Errorf("%s does not answer at its new place", name)
 			break
 		}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -172,7 +172,7 @@ func (c *cluster) rests(t *testing.T) {
 
 	until(t, "the state stays the same", func() bool {
 		before := hashes()
-		return len(before) == 1 && wake.After(t.Context(), 5*time.Second) && fmt.Sprint(hashes()) == fmt.Sprint(before)
+		return len(before) == 1 && syncs.After(t.Context(), 5*time.Second) && fmt.Sprint(hashes()) == fmt.Sprint(before)
 	})
 }
 

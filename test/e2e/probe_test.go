@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // probed returns a pod with one container and the given probes, which are lines of YAML.
@@ -96,7 +96,7 @@ func TestProbesWriteNothingAtRest(t *testing.T) {
 	c.awaitReady(t, 1, "quiet")
 	events := func() string { return c.must(t, 1, "events", "quiet") }
 	before := events()
-	wake.After(t.Context(), time.Second)
+	syncs.After(t.Context(), time.Second)
 	if after := events(); after != before {
 		t.Errorf("events before:\n%s\nand a second later:\n%s", before, after)
 	}

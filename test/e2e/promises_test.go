@@ -25,7 +25,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/alerts/notify"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // promise is a promise that is kept at first. id matches the ID of its problem.
@@ -74,7 +74,7 @@ func (r *receiver) awaitEach(t *testing.T, promises []promise, state string, the
 			t.Log(time.Now().Format(time.TimeOnly), left[i].id, "is", state)
 			then(left[i])
 			left = slices.Delete(left, i, i+1)
-		} else if !wake.After(ctx, time.Second) {
+		} else if !syncs.After(ctx, time.Second) {
 			t.Fatalf("%s is not %s; the messages:\n%s", left[0].id, state, describeNews(news))
 		}
 	}
@@ -195,7 +195,7 @@ func (c *cluster) promiseOfRoutes(t *testing.T) promise {
 	t.Cleanup(visits.Wait)
 	for _, url := range []string{"shop.test/", "shop.test/.env", "shop.test/wp-admin", "shop.test/login", "blog.test/", "blog.test/.env"} {
 		visits.Go(func() {
-			for wake.After(t.Context(), 500*time.Millisecond) {
+			for syncs.After(t.Context(), 500*time.Millisecond) {
 				if answer, err := visitor.Get("http://" + url); err == nil {
 					answer.Body.Close()
 				}

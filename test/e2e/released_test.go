@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -303,7 +303,7 @@ func (c *cluster) lostKeys(t *testing.T, command string, released any) []string 
 		printed := map[string]bool{}
 		addKeys(printed, "", decodeJSON[any](t, c.must(t, 1, strings.Fields(command)...)))
 		maps.DeleteFunc(lost, func(path string, _ bool) bool { return printed[path] })
-		if len(lost) == 0 || !wake.After(ctx, time.Second) {
+		if len(lost) == 0 || !syncs.After(ctx, time.Second) {
 			return slices.Sorted(maps.Keys(lost))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
 )
@@ -103,7 +103,7 @@ func (c *cluster) rollBackUntil(t *testing.T, at, home int, stage string, victim
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		for onDisk() == data { // the next stage follows within milliseconds
-			if !wake.After(ctx, time.Millisecond) {
+			if !syncs.After(ctx, time.Millisecond) {
 				t.Fatal("the disk keeps its data")
 			}
 		}

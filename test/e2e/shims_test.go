@@ -17,7 +17,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // twoReplicas returns a site whose two pods say a greeting, and enough other pods that each shim has several.
@@ -90,7 +90,7 @@ func TestTwoReplicasServeWhileASharedShimFails(t *testing.T) {
 
 		check(t, syscall.Kill(shim, round.signal))
 		if round.signal == syscall.SIGSTOP {
-			wake.After(t.Context(), 30*time.Second) // the peer waits at least that long, which would use up the test's patience
+			syncs.After(t.Context(), 30*time.Second) // the peer waits at least that long, which would use up the test's patience
 		}
 		for _, pid := range append(victims, int64(shim)) {
 			until(t, "the shim and its containers end", func() bool { return !alive(pid) })

@@ -24,7 +24,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"starling.dev/starling/feature/containers/testimage"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sched"
 )
 
@@ -158,7 +158,7 @@ func (c *cluster) awaitUpdate(t *testing.T, n int, name string) {
 func (c *cluster) awaitInHistory(t *testing.T, n int, name, text string) {
 	t.Helper()
 	for range 150 {
-		if strings.Contains(c.must(t, n, "history", name), text) || !wake.After(t.Context(), time.Second) {
+		if strings.Contains(c.must(t, n, "history", name), text) || !syncs.After(t.Context(), time.Second) {
 			return
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 func TestWhyNamesAConnectionThatNoAllowPermits(t *testing.T) {
@@ -57,7 +57,7 @@ func TestWhyNamesConnectionsThatGetNoAnswer(t *testing.T) {
 	defer cancel()
 	for range 3 {
 		asking.Go(func() {
-			for wake.After(ctx, tick) {
+			for syncs.After(ctx, tick) {
 				request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://["+lost+"]:5432/", nil) // the URL is valid
 				if answer, err := client.Do(request); err == nil {
 					answer.Body.Close()

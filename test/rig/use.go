@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
 )
@@ -64,7 +64,7 @@ func (r *Rig) Rested(ctx context.Context) (bytes int, err error) {
 		if bytes, err = r.Stored(); err != nil || bytes == last {
 			return bytes, err
 		}
-		if !wake.After(ctx, while) {
+		if !syncs.After(ctx, while) {
 			return 0, ctx.Err()
 		}
 	}
@@ -102,7 +102,7 @@ func (r *Rig) AtRest(ctx context.Context) error {
 		if err != nil || pending == 0 {
 			return err
 		}
-		if !wake.After(ctx, 10*time.Millisecond) {
+		if !syncs.After(ctx, 10*time.Millisecond) {
 			return ctx.Err()
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Follower is the part of package follower that a new pod waits for.
+// Follower is the part of package network that a new pod waits for.
 type Follower interface {
 	Guard(context.Context) error
 	AdmitPorts(netstack.PodNetwork) error

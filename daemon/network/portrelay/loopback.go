@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -119,7 +119,7 @@ func (r *Relays) loopbackLinks(claims []claim, listeners []linux.Listener) (link
 	refused := r.loopback.decide(claims, listeners, reserved, time.Now())
 	if !slices.Equal(refused, r.refused) {
 		r.refused = refused
-		wake.Signal(r.changed)
+		syncs.Signal(r.changed)
 	}
 
 	for _, c := range r.loopback.granted {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/pod"
@@ -76,7 +76,7 @@ func (r *Relays) String() string { return "port relays" }
 
 // Run follows the pods of this machine until the context ends.
 func (r *Relays) Run(ctx context.Context) error {
-	for wake.After(ctx, pause) {
+	for syncs.After(ctx, pause) {
 		turned := r.cfg.Core.Turned()
 		next, err := r.look(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -84,7 +84,7 @@ func (r *Relays) Run(ctx context.Context) error {
 		}
 
 		waiting, cancel := context.WithTimeout(ctx, next)
-		wake.On(waiting, turned)
+		syncs.Await(waiting, turned)
 		cancel()
 	}
 	return nil
@@ -153,7 +153,7 @@ func (r *Relays) set(ctx context.Context, wanted []link) {
 func (l link) serve(ctx context.Context) {
 	for {
 		err := relay.Forward(ctx, l.namespace, l.protocol, l.at, l.to)
-		if err == nil || !wake.After(ctx, time.Second) {
+		if err == nil || !syncs.After(ctx, time.Second) {
 			return
 		}
 	}

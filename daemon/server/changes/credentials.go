@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
 )
@@ -35,7 +35,7 @@ func (w Writer) settleCredentials(ctx context.Context, set Set) (_ Set, notes []
 
 	var fault *api.Error
 	if set.Edits, notes, fault = credentials.Keep(set.Edits); fault != nil {
-		return set, nil, wire.Error(fault)
+		return set, nil, rpc.Error(fault)
 	}
 	return set, notes, nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/destruction"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
@@ -29,7 +29,7 @@ func (w Writer) settleRemovals(ctx context.Context, set Set) (_ Set, notes []str
 
 	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
 		var kept, removed, exempt, admitted []string
-		if set.Edits, kept, fault = set.destruction().Limit(c, access.CallerOf(ctx)); fault != nil {
+		if set.Edits, kept, fault = set.destruction().Limit(c, auth.CallerOf(ctx)); fault != nil {
 			return fault
 		}
 		if isRollback {

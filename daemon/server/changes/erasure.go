@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/admit"
 )
 
@@ -25,7 +25,7 @@ const (
 func (w Writer) eraseVolumes(ctx context.Context, outcomes []*apiv1.Outcome) (warnings []string) {
 	var erased []api.Key
 	for _, o := range outcomes {
-		if key := wire.KeyOf(o.GetKey()); o.GetResult() == "erased" && !admit.Sealed(key) {
+		if key := rpc.KeyOf(o.GetKey()); o.GetResult() == "erased" && !admit.Sealed(key) {
 			erased = append(erased, key)
 		}
 	}
@@ -36,7 +36,7 @@ func (w Writer) eraseVolumes(ctx context.Context, outcomes []*apiv1.Outcome) (wa
 	ctx, cancel := context.WithTimeout(ctx, eraseWithin)
 	defer cancel()
 	behind := w.eraseRound(ctx, erased)
-	for len(behind.holders) > 0 && wake.After(ctx, erasePause) {
+	for len(behind.holders) > 0 && syncs.After(ctx, erasePause) {
 		if next := w.eraseRound(ctx, erased); ctx.Err() == nil {
 			behind = next
 		}
@@ -70,7 +70,7 @@ func (w Writer) eraseRound(ctx context.Context, keys []api.Key) unerased {
 
 	left := unerased{holders: map[api.Key][]string{}, silent: all.GetView().GetUnreachable()}
 	for _, d := range all.GetData() {
-		key := wire.KeyOf(d.GetKey())
+		key := rpc.KeyOf(d.GetKey())
 		if !slices.Contains(keys, key) {
 			continue
 		}

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/volume"
 )
 
 func TestAnErasureNamesTheMachinesThatMayStillHaveData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		key := wire.KeyTo(volume.Key("shop", "data"))
+		key := rpc.KeyTo(volume.Key("shop", "data"))
 		refusals := map[string]int{"quick": 0, "stopping": 3, "tidy": 1 << 30, "broken": 1 << 30}
 		holders := []string{"quick", "stopping", "tidy", "broken"}
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/admit"
@@ -20,7 +20,7 @@ import (
 func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) {
 	who, fault := w.Authors.Of(ctx, set.Author)
 	if fault != nil {
-		return nil, wire.Error(fault)
+		return nil, rpc.Error(fault)
 	}
 	set, notes, err := w.settleRemovals(ctx, set)
 	if err != nil {
@@ -32,13 +32,13 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 	}
 	prepared, err := w.prepare(ctx, set.Edits, admit.Plan, false)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	out, edits := &apiv1.PlanResponse{TakesSnapshots: true}, prepared.Edits
 	var plans []peer.ObjectPlan
 	var wanted rollback.Plan
 	err = w.Read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if fault = cmp.Or(w.Privileges.MayWeaken(access.CallerOf(ctx), c, edits), set.checkPasswords(c, edits)); fault != nil {
+		if fault = cmp.Or(w.Privileges.MayWeaken(auth.CallerOf(ctx), c, edits), set.checkPasswords(c, edits)); fault != nil {
 			return fault
 		}
 		plans, fault = c.Plan(who, edits)
@@ -47,8 +47,8 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 			out.Objects = append(out.Objects, present.Plan(c, p))
 		}
 		out.View, wanted = sources.View(c), set.Snapshots.plan(c, plans)
-		w.suggest(access.CallerOf(ctx), c, plans, wanted, out)
-		return cmp.Or(fault, w.mayMark(access.CallerOf(ctx), c, who, wanted, edits))
+		w.suggest(auth.CallerOf(ctx), c, plans, wanted, out)
+		return cmp.Or(fault, w.mayMark(auth.CallerOf(ctx), c, who, wanted, edits))
 	})
 	if err != nil {
 		return nil, err

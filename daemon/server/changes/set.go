@@ -14,7 +14,7 @@ import (
 
 // Set is a change set that is yet to be written.
 type Set struct {
-	// Author is the name that the request gives. The history has the one that access.Authors derives from it and from the caller.
+	// Author is the name that the request gives. The history has the one that auth.Authors derives from it and from the caller.
 	Author  string
 	Message string
 	Edits   []peer.Edit

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/feature/projects/snapshots"
 	"starling.dev/starling/lifecycle/finding"
@@ -37,10 +37,10 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 	}
 	prepared, err := w.prepare(ctx, set.Edits, admit.Plan, false)
 	if err != nil {
-		return p, wire.Error(err)
+		return p, rpc.Error(err)
 	}
 
-	caller := access.CallerOf(ctx)
+	caller := auth.CallerOf(ctx)
 	err = w.Read(ctx, func(c *peer.Core) *api.Error {
 		plans, fault := c.Plan(author, prepared.Edits)
 		p = set.Snapshots.plan(c, plans)
@@ -62,7 +62,7 @@ func (s Snapshots) plan(c *peer.Core, plans []peer.ObjectPlan) rollback.Plan {
 }
 
 // mayMark fails unless the caller may record the snapshots of a plan beside some edits, and all peers understand that.
-func (w Writer) mayMark(caller access.Caller, c *peer.Core, author string, p rollback.Plan, edits []peer.Edit) *api.Error {
+func (w Writer) mayMark(caller auth.Caller, c *peer.Core, author string, p rollback.Plan, edits []peer.Edit) *api.Error {
 	if len(p.Takes) == 0 {
 		return nil
 	}
@@ -77,14 +77,14 @@ func (w Writer) mayMark(caller access.Caller, c *peer.Core, author string, p rol
 func reportSnapshots(out *apiv1.ApplyResponse, p rollback.Plan, taken []*apiv1.VolumeSnapshot) {
 	out.Snapshots, out.Warnings = taken, append(out.Warnings, p.Warnings...)
 	for _, o := range out.GetOutcomes() {
-		o.Result = p.Result(wire.KeyOf(o.GetKey()), o.GetResult())
+		o.Result = p.Result(rpc.KeyOf(o.GetKey()), o.GetResult())
 	}
 	out.Outcomes = slices.DeleteFunc(out.Outcomes, func(o *apiv1.Outcome) bool { return o.GetResult() == "" })
 }
 
 // suggest adds a hint to the plan of each workload that gets a new image, if that may change data without a snapshot.
 // A caller who may not take all of these snapshots gets no hint.
-func (w Writer) suggest(caller access.Caller, c *peer.Core, plans []peer.ObjectPlan, taken rollback.Plan, out *apiv1.PlanResponse) {
+func (w Writer) suggest(caller auth.Caller, c *peer.Core, plans []peer.ObjectPlan, taken rollback.Plan, out *apiv1.PlanResponse) {
 	for i, p := range plans {
 		var names []string
 		var wanted rollback.Plan

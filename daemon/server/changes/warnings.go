@@ -7,9 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
-	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer"
@@ -30,7 +29,7 @@ func (w Writer) Warnings(ctx context.Context, edits []peer.Edit, inCore func(loo
 	)
 	look := func(c *peer.Core) bool {
 		lacking = false
-		list = admit.Warnings(access.CallerOf(ctx).Readable(c.Cluster(nil)), edits, func(key api.Key) (int64, bool) {
+		list = admit.Warnings(auth.CallerOf(ctx).Readable(c.Cluster(nil)), edits, func(key api.Key) (int64, bool) {
 			used, known := sizes[key]
 			lacking = sizes == nil
 			return used, known
@@ -58,7 +57,7 @@ func (w Writer) volumeSizes(ctx context.Context) map[api.Key]int64 {
 	got, _ := w.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, one warning is left out
 	for _, d := range got.GetData() {
 		if d.GetRole() == string(record.Home) {
-			sizes[wire.KeyOf(d.GetKey())] = d.GetUsed()
+			sizes[rpc.KeyOf(d.GetKey())] = d.GetUsed()
 		}
 	}
 	return sizes
@@ -75,7 +74,7 @@ func (w Writer) DescribeMoves(ctx context.Context, moves []peer.Move) (list []st
 		risk := ""
 		for _, d := range got.GetData() {
 			switch {
-			case wire.KeyOf(d.GetKey()) != m.Volume:
+			case rpc.KeyOf(d.GetKey()) != m.Volume:
 			case d.GetRole() == string(record.Home):
 				text += fmt.Sprintf(" with %dMi", (d.GetUsed()+1<<20-1)>>20)
 			case d.GetSync() == host.SyncInSync && d.GetMachine() != m.To:

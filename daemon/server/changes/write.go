@@ -7,12 +7,10 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/daemon/server/changes/secrets"
 	"starling.dev/starling/daemon/server/present"
-	"starling.dev/starling/feature/auth/access"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/destruction"
 	"starling.dev/starling/feature/projects/snapshots"
 	"starling.dev/starling/lifecycle"
@@ -32,10 +30,10 @@ type Writer struct {
 	Core       Core
 	Read       sources.Read
 	Vault      *vault.Follower
-	Authors    access.Authors
-	Privileges *access.Privileges
-	Trail      *trail.Trail
-	Secrets    secrets.Checker
+	Authors    auth.Authors
+	Privileges *auth.Privileges
+	Trail      *auth.Trail
+	Secrets    SecretChecker
 	Snapshots  snapshots.Taker
 	// TakeTurn waits for the turn to write a whole change set of a project. end may be called twice.
 	TakeTurn func(ctx context.Context, project string) (end func())
@@ -130,7 +128,7 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 		err = w.Vault.Put(prepared.Items...)
 	}
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 
 	// 4. Have the core check the edits, and write them to the log.
@@ -150,14 +148,14 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 func (w Writer) authorize(ctx context.Context, set Set, edits []peer.Edit) (string, error) {
 	author, fault := w.Authors.Of(ctx, set.Author)
 	edits = slices.DeleteFunc(slices.Clone(edits), func(e peer.Edit) bool { return slices.Contains(set.Exempt, e.Key) })
-	if fault = cmp.Or(fault, access.CallerOf(ctx).MayEdit(edits)); fault != nil {
-		return "", wire.Error(fault)
+	if fault = cmp.Or(fault, auth.CallerOf(ctx).MayEdit(edits)); fault != nil {
+		return "", rpc.Error(fault)
 	}
 	return author, nil
 }
 
 func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode, onTerminal bool) (admit.Prepared, error) {
-	unattended := !onTerminal || access.CallerOf(ctx).User.IsToken() // a CI job may have a terminal too
+	unattended := !onTerminal || auth.CallerOf(ctx).User.IsToken() // a CI job may have a terminal too
 
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
 	destruction.DropUnset(prepared.Edits)
@@ -174,7 +172,7 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 	warnings, err := w.Warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
-			refusal = cmp.Or(set.checkForks(c, p.Edits), w.Privileges.MayWeaken(access.CallerOf(ctx), c, p.Edits))
+			refusal = cmp.Or(set.checkForks(c, p.Edits), w.Privileges.MayWeaken(auth.CallerOf(ctx), c, p.Edits))
 			if refusal == nil {
 				refusal = cmp.Or(set.checkPasswords(c, p.Edits), set.checkLosses(c, who, p.Edits))
 			}
@@ -188,14 +186,14 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 		return err
 	})
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	if a.Err == errUnconfined {
 		return nil, errUnconfined
 	}
 	if a.Err != nil {
 		w.discard(ctx, p.Items)
-		return nil, wire.Error(a.Err)
+		return nil, rpc.Error(a.Err)
 	}
 	warnings = append(warnings, p.Notes...)
 	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: sources.ViewTo(a.View), Warnings: warnings}

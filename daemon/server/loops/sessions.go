@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/host"
@@ -89,7 +89,7 @@ func (p *Sessions) Call(ctx context.Context, c host.LoopCall) (lifecycle.Outputs
 	id, result := s.expect()
 	defer s.forget(id)
 	call := &apiv1.StepCall{
-		Session: s.ID, Id: id, Step: c.Step, Undo: c.Undo, Key: wire.KeyTo(in.Key), ObjectId: in.ID, Rev: in.Rev,
+		Session: s.ID, Id: id, Step: c.Step, Undo: c.Undo, Key: rpc.KeyTo(in.Key), ObjectId: in.ID, Rev: in.Rev,
 		Fields: in.Fields, Previous: in.Previous, Machine: in.Machine, Attempt: in.Attempt,
 	}
 	if deadline, ok := ctx.Deadline(); ok {

@@ -8,10 +8,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
-	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/audit"
@@ -24,7 +23,7 @@ const demotionPatience = 5 * time.Second
 // Demote makes a manager a member. Only that machine can sign the record, so the call is passed on to it.
 func (r Roster) Demote(ctx context.Context, req *apiv1.DemoteMachineRequest) (*apiv1.DemoteMachineResponse, error) {
 	if _, fault := r.Authors.Of(ctx, req.GetAuthor()); fault != nil {
-		return nil, wire.Error(fault)
+		return nil, rpc.Error(fault)
 	}
 
 	out := &apiv1.DemoteMachineResponse{}
@@ -40,11 +39,11 @@ func (r Roster) Demote(ctx context.Context, req *apiv1.DemoteMachineRequest) (*a
 
 	switch {
 	case id == r.Self():
-		return out, wire.Error(r.demoteSelf(ctx, req))
+		return out, rpc.Error(r.demoteSelf(ctx, req))
 	case r.Alone:
-		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the machines don't agree on which one is %s yet; try again", req.GetName()))
+		return nil, rpc.Error(api.Errorf(api.MachineUnreachable, "the machines don't agree on which one is %s yet; try again", req.GetName()))
 	}
-	return out, wire.Error(r.demoteOther(ctx, id, req))
+	return out, rpc.Error(r.demoteOther(ctx, id, req))
 }
 
 func (r Roster) demoteSelf(ctx context.Context, req *apiv1.DemoteMachineRequest) error {
@@ -79,7 +78,7 @@ func (r Roster) demoteOther(ctx context.Context, id crdt.MachineID, req *apiv1.D
 			r.Trail.AfterAs(ctx, req.GetAuthor(), demotionRecord(req))
 			return nil
 		}
-		if err != nil || !wake.After(wait, 20*time.Millisecond) {
+		if err != nil || !syncs.After(wait, 20*time.Millisecond) {
 			return api.Errorf(api.TimedOut, "%s has agreed, but its demotion has not arrived here; "+
 				"if `peer machine ls` keeps showing it as a manager, run `peer machine remove %[1]s`", req.GetName())
 		}

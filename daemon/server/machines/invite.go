@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/level"
@@ -28,11 +28,11 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 	}
 	addresses, err := r.Addresses(ctx)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	call, err := r.callAddress(req.GetCall())
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	if err := r.Read(ctx, func(c *peer.Core) *api.Error { return level.CheckFloor(c.Cluster(nil)) }); err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 		record.Action = "invite --member"
 	}
 	if err := r.Trail.Before(ctx, record); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	var token identity.Token
 	err = r.Core.Manage(ctx, func(log *identity.Log, now time.Time) (err error) {
@@ -55,13 +55,13 @@ func (r Roster) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.In
 		return err
 	})
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 
 	command := "peer join"
 	if call != "" {
 		if err := r.Call(call, token.Key().Public().(ed25519.PublicKey)); err != nil {
-			return nil, wire.Error(err)
+			return nil, rpc.Error(err)
 		}
 		command += " --wait 1m"
 	}

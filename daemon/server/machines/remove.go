@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/projects/destruction"
@@ -19,10 +19,10 @@ import (
 // Remove removes a machine from the cluster. With self, it removes this one.
 func (r Roster) Remove(ctx context.Context, req *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
 	if _, fault := r.Authors.Of(ctx, req.GetAuthor()); fault != nil {
-		return nil, wire.Error(fault)
+		return nil, rpc.Error(fault)
 	}
 	if n, limit := len(req.GetReason()), identity.MaxReason; n > limit {
-		return nil, wire.Error(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, limit))
+		return nil, rpc.Error(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, limit))
 	}
 
 	out := &apiv1.RemoveMachineResponse{}
@@ -62,7 +62,7 @@ func (r Roster) Remove(ctx context.Context, req *apiv1.RemoveMachineRequest) (*a
 	if err == nil && !self {
 		r.Trail.AfterAs(ctx, req.GetAuthor(), record)
 	}
-	return out, wire.Error(err)
+	return out, rpc.Error(err)
 }
 
 func machineToRemove(c *peer.Core, req *apiv1.RemoveMachineRequest) (crdt.MachineID, *api.Error) {
@@ -100,10 +100,10 @@ func (r Roster) ResetQuorum(ctx context.Context) (*apiv1.ResetQuorumResponse, er
 		return nil, err
 	}
 	if err := r.Trail.Before(ctx, audit.Record{Action: "machine reset-quorum"}); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	err = r.Core.Manage(ctx, func(log *identity.Log, now time.Time) error {
 		return log.ResetVoters(r.Key, identity.ClockAt(now), seat.Token)
 	})
-	return out, wire.Error(err)
+	return out, rpc.Error(err)
 }

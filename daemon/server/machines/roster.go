@@ -6,18 +6,17 @@ import (
 
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/feature/auth/access"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
 )
 
 // Roster changes the machines of a cluster. The caller has checked the right to do so.
 type Roster struct {
-	Authors access.Authors
+	Authors auth.Authors
 	Read    sources.Read
 	Core    *peer.Driver
-	Trail   *trail.Trail
+	Trail   *auth.Trail
 	// Key signs the records of the authorisation log. It is that of the machine Self.
 	Key    ed25519.PrivateKey
 	Self   func() crdt.MachineID

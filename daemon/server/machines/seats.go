@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 )
 
@@ -36,7 +36,7 @@ func (r Roster) resign(ctx context.Context) error {
 	if r.awaitVoters(ctx, resignPatience, isNeedless, hasResigned) {
 		return nil
 	}
-	return wire.Error(api.Errorf(api.TimedOut, "the other voters have not taken over from this machine, so it has not left; "+
+	return rpc.Error(api.Errorf(api.TimedOut, "the other voters have not taken over from this machine, so it has not left; "+
 		"start or remove the voters that `peer machine ls -o wide` shows as silent, and try again"))
 }
 
@@ -67,7 +67,7 @@ func (r Roster) awaitVoters(ctx context.Context, patience time.Duration, isNeedl
 		if skips || (wanted && r.votersDecide(ctx)) {
 			return true
 		}
-		if err != nil || !wake.After(ctx, 50*time.Millisecond) {
+		if err != nil || !syncs.After(ctx, 50*time.Millisecond) {
 			return false
 		}
 	}

@@ -8,10 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
-	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/kinds/site"
@@ -50,7 +48,7 @@ func (m Machine) Await(ctx context.Context, req *apiv1.AwaitMaintenanceRequest) 
 		if heard {
 			return m.Enforce(ctx)
 		}
-		if !wake.After(ctx, recheckAfter) {
+		if !syncs.After(ctx, recheckAfter) {
 			return ctx.Err()
 		}
 	}
@@ -58,7 +56,7 @@ func (m Machine) Await(ctx context.Context, req *apiv1.AwaitMaintenanceRequest) 
 
 // holds reports whether the objects have the maintenance that a request describes.
 func holds(c lifecycle.Cluster, req *apiv1.AwaitMaintenanceRequest) bool {
-	key, admitted := wire.KeyOf(req.GetKey()), routing.ParseRanges(req.GetAdmit())
+	key, admitted := rpc.KeyOf(req.GetKey()), routing.ParseRanges(req.GetAdmit())
 	matches := func(m *routing.Maintenance) bool {
 		if m == nil {
 			return !req.GetOn()
@@ -135,7 +133,7 @@ func confirm(ctx context.Context, call Call, look func() (view, error)) (*apiv1.
 	calls, cancel := context.WithTimeout(ctx, confirmTime)
 	asked := slices.Concat(v.alive, v.silent) // a silent machine may return meanwhile
 	answers := make(chan answer, len(asked))  // one of each machine
-	wait := fanout.Start(asked, fanout.All, func(machine string) { answers <- answer{machine, keepCalling(calls, call, machine)} })
+	wait := syncs.Start(asked, syncs.All, func(machine string) { answers <- answer{machine, keepCalling(calls, call, machine)} })
 	defer wait()
 	defer cancel()
 
@@ -161,7 +159,7 @@ func confirm(ctx context.Context, call Call, look func() (view, error)) (*apiv1.
 func keepCalling(ctx context.Context, call Call, machine string) error {
 	for {
 		err := call(ctx, machine)
-		if err == nil || rpc.LacksCall(err) || !wake.After(ctx, retryAfter) {
+		if err == nil || rpc.LacksCall(err) || !syncs.After(ctx, retryAfter) {
 			return err
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
-	"starling.dev/starling/feature/auth/access"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/api/rpc"
+	"starling.dev/starling/feature/auth"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
@@ -24,7 +24,7 @@ import (
 type Pods struct {
 	Read       sources.Read
 	Write      func(context.Context, peer.Write) (peer.Answer, error)
-	Privileges *access.Privileges
+	Privileges *auth.Privileges
 	Log        *slog.Logger
 
 	// held has the keys of the pods whose commands last. A key enters before its pod is written, so that no sweep takes that.
@@ -60,7 +60,7 @@ func (p *Pods) Plan(ctx context.Context, r Request) (planned Pod, err error) {
 		if fault != nil {
 			return fault
 		}
-		if fault := p.Privileges.MayReach(access.CallerOf(ctx), c, m.source); fault != nil {
+		if fault := p.Privileges.MayReach(auth.CallerOf(ctx), c, m.source); fault != nil {
 			return fault
 		}
 
@@ -87,7 +87,7 @@ func (p *Pods) Hold(ctx context.Context, author string, one Pod, use func() erro
 	lasting := context.WithoutCancel(ctx) // so that it is known whether the pod exists
 	create := peer.Edit{Key: one.Key, Fields: one.spec, MustNotExist: true}
 	if err := p.write(lasting, author, "one-off command like "+one.app.String(), create); err != nil {
-		return wire.Error(err)
+		return rpc.Error(err)
 	}
 	defer p.delete(lasting, author, one.Key, "its command has ended")
 
@@ -112,7 +112,7 @@ func (p *Pods) Hold(ctx context.Context, author string, one Pod, use func() erro
 // deleteOnDeparture deletes a pod once it has to leave its machine, and returns that reason. It returns nil if the context ends first.
 // A command can't move, and the pod would otherwise run, and hold up the move of its volumes, until another machine is ready for it.
 func (p *Pods) deleteOnDeparture(ctx context.Context, author string, key api.Key, machine string) error {
-	for wake.After(ctx, departurePoll) {
+	for syncs.After(ctx, departurePoll) {
 		var reason *api.Error
 		_ = p.Read(ctx, func(c *peer.Core) *api.Error { // it fails only when the context or the peer ends
 			if seen, ok := c.See(key); ok && machineOf(seen.Object) != machine {
@@ -123,7 +123,7 @@ func (p *Pods) deleteOnDeparture(ctx context.Context, author string, key api.Key
 
 		if reason != nil {
 			p.delete(context.WithoutCancel(ctx), author, key, "it has to leave "+machine)
-			return wire.Error(reason)
+			return rpc.Error(reason)
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ const (
 
 // await returns the machine on which a pod's container has started. A slow step, such as a pull, may take as long as its own timeout.
 func (p *Pods) await(ctx context.Context, one Pod) (string, error) {
-	for lastWell := time.Now(); wake.After(ctx, poll); {
+	for lastWell := time.Now(); syncs.After(ctx, poll); {
 		var machine string
 		var trouble *api.Error
 		err := p.Read(ctx, func(c *peer.Core) (fault *api.Error) {
@@ -169,7 +169,7 @@ func (p *Pods) await(ctx context.Context, one Pod) (string, error) {
 		case trouble == nil:
 			lastWell = time.Now()
 		case time.Since(lastWell) > patience:
-			return "", wire.Error(api.Errorf(trouble.Code, "a pod like those of %s can't start: %s", one.app, trouble.Message))
+			return "", rpc.Error(api.Errorf(trouble.Code, "a pod like those of %s can't start: %s", one.app, trouble.Message))
 		}
 	}
 	return "", ctx.Err()

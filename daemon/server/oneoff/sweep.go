@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/lifecycle"
@@ -26,9 +26,9 @@ const (
 // Run deletes the pods that their holders have abandoned, until the context ends. turned returns a channel that is closed after the
 // core's next turn. Several managers may delete the same pod.
 func (p *Pods) Run(ctx context.Context, turned func() <-chan struct{}) error {
-	for wake.After(ctx, sweepPause) {
+	for syncs.After(ctx, sweepPause) {
 		next := turned()
-		if found := p.sweep(ctx); !found && !wake.On(ctx, next) {
+		if found := p.sweep(ctx); !found && !syncs.Await(ctx, next) {
 			break
 		}
 	}

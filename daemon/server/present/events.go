@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/peer"
@@ -39,7 +39,7 @@ func eventTo(h replica.Happened) *apiv1.Event {
 	phases := map[crdt.Phase]string{crdt.PhaseStarted: "started", crdt.PhaseDone: "done", crdt.PhaseFailed: "failed", crdt.PhaseUndone: "undone"}
 	r := h.Register
 	e := &apiv1.Event{
-		Key: wire.KeyTo(h.Key), TimeMs: crdt.Millis(h.HLC), Loop: h.Loop, Step: h.Step, Phase: phases[r.Phase],
+		Key: rpc.KeyTo(h.Key), TimeMs: crdt.Millis(h.HLC), Loop: h.Loop, Step: h.Step, Phase: phases[r.Phase],
 		Attempt: r.Attempt, Machine: h.Machine, Code: r.Code, Message: r.Message,
 	}
 	if r.Finished > 0 {

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/admit/revisions"
+	"starling.dev/starling/peer/admit"
 )
 
 // History returns the changes of an object that a request selects.
@@ -22,7 +22,7 @@ func History(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors api
 			continue // filtered out, or a merge without edits
 		}
 		e := &apiv1.HistoryEntry{
-			Key: wire.KeyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: revisions.SetName(r.Set), Author: r.Author,
+			Key: rpc.KeyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: admit.SetName(r.Set), Author: r.Author,
 			TimeMs: ms, Message: r.Message, Refused: r.Refused, Deletes: r.Deletes, Current: slices.Contains(heads, r.Change) && !o.Deleted(),
 			Rev: version.Name, Changes: changesOf(r, version),
 		}
@@ -66,5 +66,5 @@ func Verdict(c *peer.Core, key api.Key, req *apiv1.HistoryRequest, authors api.A
 	if at.IsZero() || at.UnixMilli() < req.GetSinceMs() || !authors.Has(author) {
 		return nil
 	}
-	return []*apiv1.HistoryEntry{{Key: wire.KeyTo(key), Author: author, TimeMs: at.UnixMilli(), Message: verdict.String("reason")}}
+	return []*apiv1.HistoryEntry{{Key: rpc.KeyTo(key), Author: author, TimeMs: at.UnixMilli(), Message: verdict.String("reason")}}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/diagnose/explain"
@@ -16,7 +16,7 @@ import (
 // If there are paths, it keeps only the fields at or below them.
 func Object(s engine.Seen, paths ...string) *apiv1.Object {
 	o := &apiv1.Object{
-		Key: wire.KeyTo(s.Object.Key), Id: s.Object.ID, Status: api.Fields{}, Verdict: string(s.Eval.Verdict),
+		Key: rpc.KeyTo(s.Object.Key), Id: s.Object.ID, Status: api.Fields{}, Verdict: string(s.Eval.Verdict),
 		Phase: explain.Phase(s), Deleting: s.Object.Deleted,
 	}
 	for _, r := range s.Object.Results {
@@ -61,9 +61,9 @@ func State(s engine.Seen) *apiv1.ObjectState {
 func stepTo(g *lifecycle.Graph, st lifecycle.StepState) *apiv1.StepStatus {
 	return &apiv1.StepStatus{
 		Step: st.Step, Loop: st.Loop, Target: st.Target, State: string(st.State), Machine: st.Machine, WaitsFor: st.For,
-		SinceMs: wire.Millis(st.Since), UntilMs: wire.Millis(st.Until), Code: st.Code, Message: st.Message,
+		SinceMs: rpc.Millis(st.Since), UntilMs: rpc.Millis(st.Until), Code: st.Code, Message: st.Message,
 		Attempt: st.Result.Attempt, Failures: uint32(st.Result.Failures),
-		QueuedMs: wire.Millis(st.Result.Queued), StartedMs: wire.Millis(st.Result.Started), FinishedMs: wire.Millis(st.Result.Finished),
+		QueuedMs: rpc.Millis(st.Result.Queued), StartedMs: rpc.Millis(st.Result.Started), FinishedMs: rpc.Millis(st.Result.Finished),
 		Requires: g.RequiresOf(st.Step), Dirty: st.Dirty,
 	}
 }

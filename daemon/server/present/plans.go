@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/peer"
 )
 
 // Outcome converts the result of an edit.
 func Outcome(o peer.Outcome) *apiv1.Outcome {
-	out := &apiv1.Outcome{Key: wire.KeyTo(o.Key), Id: o.ID, Result: o.Result, Rev: o.Shown}
+	out := &apiv1.Outcome{Key: rpc.KeyTo(o.Key), Id: o.ID, Result: o.Result, Rev: o.Shown}
 	if !o.Change.IsZero() {
 		out.Change = hex.EncodeToString(o.Change[:])
 	}
@@ -21,7 +21,7 @@ func Outcome(o peer.Outcome) *apiv1.Outcome {
 
 // Plan converts the plan for one object.
 func Plan(c *peer.Core, p peer.ObjectPlan) *apiv1.ObjectPlan {
-	out := &apiv1.ObjectPlan{Key: wire.KeyTo(p.Outcome.Key), Result: p.Outcome.Result, FromMachine: p.From, ToMachine: p.To}
+	out := &apiv1.ObjectPlan{Key: rpc.KeyTo(p.Outcome.Key), Result: p.Outcome.Result, FromMachine: p.From, ToMachine: p.To}
 	for _, d := range p.Diff {
 		out.Diff = append(out.Diff, &apiv1.FieldDiff{Path: d.Path, Old: d.Old, New: d.New})
 	}

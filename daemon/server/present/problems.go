@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/alerts"
 	"starling.dev/starling/feature/diagnose/explain"
@@ -47,7 +47,7 @@ func waiting(c *peer.Core, p finding.Problem, silenced bool) (effects []*apiv1.P
 		return nil
 	}
 	for _, key := range p.Affected[:min(len(p.Affected), maxProblems)] {
-		f := &apiv1.Finding{Object: wire.KeyTo(key), Code: p.Code, Severity: p.Severity.String(), CauseId: p.CauseID()}
+		f := &apiv1.Finding{Object: rpc.KeyTo(key), Code: p.Code, Severity: p.Severity.String(), CauseId: p.CauseID()}
 		effects = append(effects, &apiv1.Problem{Finding: f, Silenced: silenced})
 	}
 	return effects

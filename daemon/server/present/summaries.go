@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/diagnose/explain"
@@ -61,7 +61,7 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 			owner = summaryOf(e, s)
 			byKey[key] = owner
 		case byKey[rest] == nil:
-			owner = &apiv1.Summary{Object: &apiv1.Object{Key: wire.KeyTo(rest)}}
+			owner = &apiv1.Summary{Object: &apiv1.Object{Key: rpc.KeyTo(rest)}}
 			byKey[rest] = owner
 		default:
 			owner = byKey[rest]
@@ -88,7 +88,7 @@ func summaries(e *explain.Explainer, urls *URLs, all []engine.Seen, maxNamed uin
 		list = append(list, summary)
 	}
 	slices.SortFunc(list, func(a, b *apiv1.Summary) int {
-		return wire.KeyOf(a.GetObject().GetKey()).Compare(wire.KeyOf(b.GetObject().GetKey()))
+		return rpc.KeyOf(a.GetObject().GetKey()).Compare(rpc.KeyOf(b.GetObject().GetKey()))
 	})
 	return list
 }

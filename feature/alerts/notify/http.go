@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/lifecycle/finding"
 )
 
@@ -152,5 +152,5 @@ func statusError(resp *http.Response) *Error {
 	ofContent := slices.Contains([]int{ // a web application firewall answers 403
 		http.StatusBadRequest, http.StatusForbidden, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
 	}, code)
-	return &Error{Reason: reason, RetryAfter: retryafter.Of(resp.Header, time.Now()), ofContent: ofContent}
+	return &Error{Reason: reason, RetryAfter: netutil.RetryAfter(resp.Header, time.Now()), ofContent: ofContent}
 }

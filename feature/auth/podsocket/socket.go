@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -49,7 +49,7 @@ func (s *socket) accept(ctx context.Context, arrived chan<- *Conn, log *slog.Log
 				return
 			}
 			log.Warn("can't accept a connection of a pod", "pod", s.id.pod, "error", err)
-			wake.After(ctx, retryAfter)
+			syncs.After(ctx, retryAfter)
 			continue
 		}
 

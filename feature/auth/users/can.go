@@ -7,18 +7,18 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
 )
 
 // Can tells whether a user has a right on an object, and why. Without a name, that user is the caller.
 func Can(
-	ctx context.Context, c *peer.Core, privileges *access.Privileges, name string, right access.Right, key api.Key,
+	ctx context.Context, c *peer.Core, privileges *auth.Privileges, name string, right auth.Right, key api.Key,
 ) (*apiv1.CanResponse, *api.Error) {
 	out := &apiv1.CanResponse{View: sources.View(c)}
 	if name == "" { // the caller asks about its own role
-		refusal := access.CallerOf(ctx).May(access.NeedFor(right, key))
+		refusal := auth.CallerOf(ctx).May(auth.NeedFor(right, key))
 		out.Allowed = refusal == nil
 		if refusal != nil {
 			out.Reason = refusal.Message
@@ -26,7 +26,7 @@ func Can(
 		return out, nil
 	}
 
-	asked := access.Caller{Kind: access.User, Users: c.Trust().Users()}
+	asked := auth.Caller{Kind: auth.User, Users: c.Trust().Users()}
 	if asked.Users != nil {
 		asked.User, _ = asked.Users.ByName(name)
 	}
@@ -34,10 +34,10 @@ func Can(
 		return nil, api.Errorf(api.NotFound, "there is no user %q; list them with `peer user ls`", name)
 	}
 
-	need := access.NeedFor(right, key)
+	need := auth.NeedFor(right, key)
 	refusal := asked.May(need)
-	if refusal == nil && right != access.Read && key.Name != "" {
-		if fault := access.CallerOf(ctx).May(access.NeedFor(access.Read, key)); fault != nil {
+	if refusal == nil && right != auth.Read && key.Name != "" {
+		if fault := auth.CallerOf(ctx).May(auth.NeedFor(auth.Read, key)); fault != nil {
 			return nil, fault // the answer would depend on the object's spec
 		}
 		refusal = privileges.MayReach(asked, c, key)

@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/auth/login"
 	"starling.dev/starling/peer/identity"
 )
@@ -20,7 +20,7 @@ const maxTokenLife = 2 * 366 * 24 * time.Hour
 // Change validates a request, and checks that the caller may make it. It signs the change with this machine's key, in the name of the
 // author by, and adds it to the log. It returns the names of the tokens that have ended or were taken over.
 func Change(
-	log *identity.Log, key ed25519.PrivateKey, caller access.Caller, by string, req *apiv1.ChangeUserRequest, now time.Time,
+	log *identity.Log, key ed25519.PrivateKey, caller auth.Caller, by string, req *apiv1.ChangeUserRequest, now time.Time,
 ) (tokens []string, _ error) {
 	var old identity.User
 	users := log.Snapshot().Users()
@@ -42,7 +42,7 @@ func Change(
 		return nil, nil
 	}
 
-	change.By = strings.TrimPrefix(by, access.PersonAuthor)
+	change.By = strings.TrimPrefix(by, auth.PersonAuthor)
 	var ofTokens []identity.UserChange
 	if (change.Remove || len(change.DropRoles) > 0) && old.Name != "" {
 		if ofTokens, err = settleTokens(users, caller, change, req.GetKeepTokens()); err != nil {
@@ -74,7 +74,7 @@ func changeOf(req *apiv1.ChangeUserRequest, old identity.User, now time.Time) (c
 		AddRoles: rolesOf(req.GetAddRoles()), DropRoles: rolesOf(req.GetDropRoles()),
 	}
 	for _, role := range slices.Concat(c.AddRoles, c.DropRoles) {
-		err = cmp.Or(err, access.CheckRole(role))
+		err = cmp.Or(err, auth.CheckRole(role))
 	}
 	if err != nil {
 		return c, err
@@ -166,7 +166,7 @@ func placeOf(role identity.Role) string {
 	switch {
 	case role.Namespace == "":
 		return "the whole cluster"
-	case access.IsPattern(role.Namespace):
+	case auth.IsPattern(role.Namespace):
 		return "the namespaces " + role.Namespace
 	}
 	return "namespace " + role.Namespace

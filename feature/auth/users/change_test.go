@@ -9,7 +9,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -62,8 +62,8 @@ func (c team) addToken(by, name string, ttl time.Duration) {
 }
 
 func (c team) change(by string, req *apiv1.ChangeUserRequest) ([]string, error) {
-	author := access.PersonAuthor + by
-	return Change(c.log, c.key, access.Behind(author, c.log.Snapshot().Users()), author, req, time.Now())
+	author := auth.PersonAuthor + by
+	return Change(c.log, c.key, auth.Behind(author, c.log.Snapshot().Users()), author, req, time.Now())
 }
 
 // wantAdmitted checks who can log in, apart from the recovery key.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/auth/login"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/identity"
@@ -28,8 +28,8 @@ func List(ctx context.Context, c *peer.Core) (list []*apiv1.UserInfo, enabled bo
 
 func userTo(ctx context.Context, user identity.User) *apiv1.UserInfo {
 	out := &apiv1.UserInfo{
-		Name: user.Name, Token: user.IsToken(), ExpiresMs: wire.Millis(user.Expires), Creator: user.Creator, CreatedMs: wire.Millis(user.Created),
-		Self: access.CallerOf(ctx).User.Name == user.Name,
+		Name: user.Name, Token: user.IsToken(), ExpiresMs: rpc.Millis(user.Expires), Creator: user.Creator, CreatedMs: rpc.Millis(user.Created),
+		Self: auth.CallerOf(ctx).User.Name == user.Name,
 		Keys: fingerprints(user.Keys), WaitingKeys: fingerprints(user.Waiting), Waiting: len(user.Waiting) > 0,
 	}
 	for _, role := range user.Roles {
@@ -57,7 +57,7 @@ func Changed(ctx context.Context, c *peer.Core, name string, addresses []string)
 	}
 
 	users := c.Trust().Users()
-	if !access.HasAdmin(users, time.Now()) {
+	if !auth.HasAdmin(users, time.Now()) {
 		out.Warnings = append(out.Warnings, "no admin of the cluster is left; only root on a manager can add one, with `peer user add`")
 	}
 	if user, exists := users.ByName(name); exists {

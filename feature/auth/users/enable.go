@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/feature/auth/access"
-	"starling.dev/starling/feature/auth/trail"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/feature/auth"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/identity"
@@ -23,7 +22,7 @@ import (
 type Enabler struct {
 	Read  sources.Read
 	Core  *peer.Driver
-	Trail *trail.Trail
+	Trail *auth.Trail
 	// Key signs the records of the authorisation log. It is that of the machine Self.
 	Key    ed25519.PrivateKey
 	Self   func() crdt.MachineID
@@ -45,7 +44,7 @@ type Enabler struct {
 func (e Enabler) Enable(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
 	lock, err := Lock(req)
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 
 	var oldest identity.Machine
@@ -55,9 +54,9 @@ func (e Enabler) Enable(ctx context.Context, req *apiv1.EnableUsersRequest) (*ap
 		}
 
 		oldest = c.Trust().Managers()[0]
-		lock.Admin.By = access.RootOn(c.Trust(), e.Self())
+		lock.Admin.By = auth.RootOn(c.Trust(), e.Self())
 		if id, err := e.Caller(ctx); err == nil {
-			lock.Admin.By = access.RootOn(c.Trust(), id)
+			lock.Admin.By = auth.RootOn(c.Trust(), id)
 		}
 		return admit.ReadyForUsers(c)
 	})
@@ -65,13 +64,13 @@ func (e Enabler) Enable(ctx context.Context, req *apiv1.EnableUsersRequest) (*ap
 	case err != nil:
 		return nil, err
 	case oldest.ID != e.Self() && e.Alone:
-		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the machines don't agree on the cluster's members yet; try again"))
+		return nil, rpc.Error(api.Errorf(api.MachineUnreachable, "the machines don't agree on the cluster's members yet; try again"))
 	case oldest.ID != e.Self():
 		out, err := e.Client(oldest.ID, oldest.Name).EnableUsers(ctx, req)
 		if err == nil {
 			e.recordFirstUser(ctx, req)
 		}
-		return out, wire.Error(err)
+		return out, rpc.Error(err)
 	}
 
 	err = e.Core.Manage(ctx, func(log *identity.Log, now time.Time) error {
@@ -79,7 +78,7 @@ func (e Enabler) Enable(ctx context.Context, req *apiv1.EnableUsersRequest) (*ap
 		return err
 	})
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	e.recordFirstUser(ctx, req)
 	return e.Describe(ctx, req.GetName())
@@ -97,7 +96,7 @@ func (e Enabler) awaitUsers(ctx context.Context) {
 	defer cancel()
 	for {
 		turned := e.Core.Turned()
-		if e.Trust().Users() != nil || !wake.On(ctx, turned) {
+		if e.Trust().Users() != nil || !syncs.Await(ctx, turned) {
 			return
 		}
 	}

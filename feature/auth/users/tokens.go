@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/peer/identity"
 )
 
 // settleTokens returns the changes that end the tokens which a user may no longer have after a change, each before its creator. With
 // keep, it returns those by which the caller takes them over.
-func settleTokens(users *identity.Users, caller access.Caller, change identity.UserChange, keep bool) ([]identity.UserChange, error) {
+func settleTokens(users *identity.Users, caller auth.Caller, change identity.UserChange, keep bool) ([]identity.UserChange, error) {
 	tokens := forfeitedTokens(users, change)
 	if keep {
 		return takeOverTokens(tokens, caller, change)
@@ -30,7 +30,7 @@ func forfeitedTokens(users *identity.Users, change identity.UserChange) (tokens 
 	}
 
 	old, _ := users.ByName(change.Name)
-	rest := access.Caller{Kind: access.User, User: old, Users: users}
+	rest := auth.Caller{Kind: auth.User, User: old, Users: users}
 	rest.User.Roles = change.AddRoles
 	for _, role := range old.Roles {
 		if !slices.Contains(change.DropRoles, role) {
@@ -39,7 +39,7 @@ func forfeitedTokens(users *identity.Users, change identity.UserChange) (tokens 
 	}
 
 	exceeds := func(role identity.Role) bool {
-		return rest.May(access.Need{Right: access.Grant, Namespace: role.Namespace}) != nil
+		return rest.May(auth.Need{Right: auth.Grant, Namespace: role.Namespace}) != nil
 	}
 	for _, token := range users.TokensOf(change.Name) {
 		if token.Creator == change.Name && slices.ContainsFunc(token.Roles, exceeds) {
@@ -51,7 +51,7 @@ func forfeitedTokens(users *identity.Users, change identity.UserChange) (tokens 
 }
 
 // takeOverTokens refuses a token that the caller could not have created. The tokens that these have created stay with them.
-func takeOverTokens(tokens []identity.User, caller access.Caller, removal identity.UserChange) (changes []identity.UserChange, _ error) {
+func takeOverTokens(tokens []identity.User, caller auth.Caller, removal identity.UserChange) (changes []identity.UserChange, _ error) {
 	isCaller := func(token identity.User) bool { return token.Name == removal.By }
 	if removal.By == removal.Name || slices.ContainsFunc(tokens, isCaller) {
 		return nil, api.Errorf(api.Invalid, "%s loses its rights with this change, and so can't take over tokens; ask another admin", removal.By)

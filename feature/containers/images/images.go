@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/feature/containers/images/pressure"
 	"starling.dev/starling/feature/containers/imagestore"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -38,9 +37,9 @@ func NewCollector(cfg CollectorConfig) *Collector { return &Collector{cfg} }
 // Run removes images that nothing has needed for a while. A failed round is only logged, because the
 // next one tries again.
 func (c *Collector) Run(ctx context.Context) error {
-	for wake.After(ctx, imageRound) {
+	for syncs.After(ctx, imageRound) {
 		after := imageHold
-		if r, err := pressure.ImageRoom(ctx, c.cfg.Store); err == nil && float64(r.Free) < scarce*float64(r.Size) {
+		if r, err := ImageRoom(ctx, c.cfg.Store); err == nil && float64(r.Free) < scarce*float64(r.Size) {
 			after = 0
 		}
 		gone, err := c.cfg.Store.Collect(ctx, c.cfg.Needed, after)
@@ -72,7 +71,7 @@ func NewReplicator(cfg ReplicatorConfig) *Replicator { return &Replicator{cfg} }
 // Run makes the missing second copies of images whenever the members or the needed images have changed,
 // and once in each round of the collection.
 func (r *Replicator) Run(ctx context.Context) error {
-	for last := ""; wake.After(ctx, time.Minute); {
+	for last := ""; syncs.After(ctx, time.Minute); {
 		needed, err := r.cfg.Needed(ctx)
 		state := fmt.Sprint(time.Now().Truncate(imageRound), slices.Sorted(maps.Keys(needed.Refs)), needed.Recent)
 		for _, m := range r.cfg.Members(ctx) {

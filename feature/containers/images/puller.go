@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/peer/sources/settings"
+	"starling.dev/starling/peer/sources"
 )
 
 // pullStep is the step of a pod that gets its images.
@@ -27,15 +27,15 @@ type Puller struct {
 // RegistrySettings returns the values and files of the config that says how to reach registries.
 func (p *Puller) RegistrySettings(ctx context.Context) (entries map[string]string, err error) {
 	err = p.Core.Query(ctx, func(c *peer.Core) {
-		entries = config.Entries(settings.LiveFields(c, config.Key(api.DefaultNamespace, imagestore.SettingsConfig)))
+		entries = config.Entries(sources.LiveFields(c, config.Key(api.DefaultNamespace, imagestore.SettingsConfig)))
 	})
 
 	return entries, err
 }
 
 // Setting retries the failed pulls whenever the logins or settings of registries change.
-func (p *Puller) Setting() settings.Setting {
-	return settings.Setting{
+func (p *Puller) Setting() sources.Setting {
+	return sources.Setting{
 		Keys: []api.Key{secret.Key(api.DefaultNamespace, imagestore.LoginSecret), config.Key(api.DefaultNamespace, imagestore.SettingsConfig)},
 		Changed: func(ctx context.Context, _ []api.Fields, first bool) {
 			if !first {

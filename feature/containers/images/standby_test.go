@@ -9,8 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/feature/containers/images/pressure"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const gib = 1 << 30
@@ -59,7 +58,7 @@ func (m *standbyMachine) Fetch(ctx context.Context, ref string) error {
 
 	m.locked(func() { m.running++ })
 	defer m.locked(func() { m.running-- })
-	if wake.After(ctx, time.Minute) {
+	if syncs.After(ctx, time.Minute) {
 		m.locked(func() { m.held, m.fetched = append(m.held, ref), m.fetched+1 })
 	}
 	return ctx.Err()
@@ -67,7 +66,7 @@ func (m *standbyMachine) Fetch(ctx context.Context, ref string) error {
 
 func (m *standbyMachine) fetchHuge(ctx context.Context) error {
 	m.locked(func() { m.hugeFetches++ })
-	for isComplete := false; !isComplete && wake.After(ctx, time.Second); {
+	for isComplete := false; !isComplete && syncs.After(ctx, time.Second); {
 		m.locked(func() {
 			m.huge = min(m.huge+gib, 60*gib)
 			isComplete = m.huge == 60*gib
@@ -81,8 +80,8 @@ func (m *standbyMachine) Arriving() (refs []string) {
 	return refs
 }
 
-func (m *standbyMachine) Room(context.Context) (room pressure.Room, _ error) {
-	m.locked(func() { room = pressure.Room{Size: 100 * gib, Free: m.free - m.huge - uint64(len(m.held))*3*gib} })
+func (m *standbyMachine) Room(context.Context) (room Room, _ error) {
+	m.locked(func() { room = Room{Size: 100 * gib, Free: m.free - m.huge - uint64(len(m.held))*3*gib} })
 	return room, nil
 }
 

@@ -17,7 +17,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -46,13 +45,13 @@ func (s *Store) Import(ctx context.Context, r io.Reader) ([]Image, error) {
 	case source.err != nil:
 		return nil, fmt.Errorf("read the image archive: %w", source.err)
 	case errdefs.IsUnavailable(err):
-		return nil, fault.Unreachable(s.cfg.Socket, err)
+		return nil, Unreachable(s.cfg.Socket, err)
 	case errors.As(err, new(*lifecycle.Error)):
 		return nil, err
 	case err != nil:
-		return nil, fault.New(api.Invalid, err, "load the image archive: %v; it must be a tar file as `docker save` writes it", err)
+		return nil, NewFault(api.Invalid, err, "load the image archive: %v; it must be a tar file as `docker save` writes it", err)
 	case len(loaded) == 0:
-		return nil, fault.New(api.Invalid, nil, "the image in the archive has no name; save it with its name (docker save NAME:TAG)")
+		return nil, NewFault(api.Invalid, nil, "the image in the archive has no name; save it with its name (docker save NAME:TAG)")
 	}
 	return s.describe(ctx, loaded)
 }

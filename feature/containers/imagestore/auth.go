@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 )
 
 // LoginSecret is the secret that holds "USER:PASSWORD" for each registry, under the registry's host.
@@ -51,7 +50,7 @@ func (c Sources) credentials(ctx context.Context, host string) (user, password s
 
 		user, password, found := strings.Cut(login, ":")
 		if !found {
-			return "", "", fault.New(api.Invalid, nil, "the value %s of secret/%s must be USER:PASSWORD", name, LoginSecret)
+			return "", "", NewFault(api.Invalid, nil, "the value %s of secret/%s must be USER:PASSWORD", name, LoginSecret)
 		}
 
 		return user, password, nil

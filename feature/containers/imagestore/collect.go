@@ -11,7 +11,6 @@ import (
 	"github.com/containerd/errdefs"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 )
 
 const (
@@ -78,7 +77,7 @@ func (s *Store) Collect(ctx context.Context, need Need, after time.Duration) ([]
 	defer s.collecting.Unlock()
 	held, err := s.client.ImageService().List(ctx)
 	if err != nil {
-		return nil, fault.Explain(s.cfg.Socket, fmt.Errorf("list images: %w", err))
+		return nil, ExplainFault(s.cfg.Socket, fmt.Errorf("list images: %w", err))
 	}
 	needed, err := need(ctx)
 	if err != nil {
@@ -98,7 +97,7 @@ func (s *Store) Collect(ctx context.Context, need Need, after time.Duration) ([]
 	}
 	if after == 0 {
 		if err := s.releaseIdleTransfers(ctx); err != nil {
-			return nil, fault.Explain(s.cfg.Socket, fmt.Errorf("remove the layers of failed pulls: %w", err))
+			return nil, ExplainFault(s.cfg.Socket, fmt.Errorf("remove the layers of failed pulls: %w", err))
 		}
 	}
 	return s.remove(ctx, gone)
@@ -178,7 +177,7 @@ func (s *Store) note(ctx context.Context, image images.Image, wanted bool, now t
 	image.Labels = map[string]string{labelUnneeded: mark}
 	_, err = s.client.ImageService().Update(ctx, image, "labels."+labelUnneeded)
 	if err != nil && !errdefs.IsNotFound(err) {
-		return false, fault.Explain(s.cfg.Socket, fmt.Errorf("note that image %s is not needed: %w", image.Name, err))
+		return false, ExplainFault(s.cfg.Socket, fmt.Errorf("note that image %s is not needed: %w", image.Name, err))
 	}
 	return false, nil
 }
@@ -188,7 +187,7 @@ func (s *Store) note(ctx context.Context, image images.Image, wanted bool, now t
 func (s *Store) remove(ctx context.Context, gone []images.Image) ([]Image, error) {
 	described, err := s.describe(ctx, gone)
 	if err != nil {
-		return nil, fault.Explain(s.cfg.Socket, err)
+		return nil, ExplainFault(s.cfg.Socket, err)
 	}
 	for n, image := range gone {
 		var opts []images.DeleteOpt
@@ -197,7 +196,7 @@ func (s *Store) remove(ctx context.Context, gone []images.Image) ([]Image, error
 		}
 		err := s.client.ImageService().Delete(ctx, image.Name, opts...)
 		if err != nil && !errdefs.IsNotFound(err) {
-			return nil, fault.Explain(s.cfg.Socket, fmt.Errorf("remove image %s: %w", image.Name, err))
+			return nil, ExplainFault(s.cfg.Socket, fmt.Errorf("remove image %s: %w", image.Name, err))
 		}
 	}
 	return described, nil
@@ -215,10 +214,10 @@ func (s *Store) Discard(ctx context.Context, given string, need Need) (Image, er
 	defer s.collecting.Unlock()
 	image, err := s.client.ImageService().Get(ctx, ref.name)
 	if errdefs.IsNotFound(err) {
-		return Image{}, fault.New(api.NotFound, nil, "image %s is not on this machine; see `peer image ls`", given)
+		return Image{}, NewFault(api.NotFound, nil, "image %s is not on this machine; see `peer image ls`", given)
 	}
 	if err != nil {
-		return Image{}, fault.Explain(s.cfg.Socket, fmt.Errorf("look up image %s: %w", given, err))
+		return Image{}, ExplainFault(s.cfg.Socket, fmt.Errorf("look up image %s: %w", given, err))
 	}
 	needed, err := need(ctx)
 	if err != nil {
@@ -227,7 +226,7 @@ func (s *Store) Discard(ctx context.Context, given string, need Need) (Image, er
 	names := needed.names()
 	if by := names[ref.name]; len(by) > 0 {
 		slices.Sort(by)
-		return Image{}, fault.New(api.Conflict, nil, "image %s is needed by %s; delete that first", given, strings.Join(slices.Compact(by), ", "))
+		return Image{}, NewFault(api.Conflict, nil, "image %s is needed by %s; delete that first", given, strings.Join(slices.Compact(by), ", "))
 	}
 	gone, err := s.remove(ctx, []images.Image{image})
 	if err != nil {
@@ -243,7 +242,7 @@ func (s *Store) Root(ctx context.Context) (string, error) {
 	defer cancel()
 	got, err := s.client.IntrospectionService().Plugins(ctx, "type==io.containerd.snapshotter.v1,id=="+Snapshotter)
 	if err != nil {
-		return "", fault.Explain(s.cfg.Socket, fmt.Errorf("find where images are unpacked: %w", err))
+		return "", ExplainFault(s.cfg.Socket, fmt.Errorf("find where images are unpacked: %w", err))
 	}
 	for _, p := range got.GetPlugins() {
 		if root := p.GetExports()["root"]; root != "" {

@@ -19,7 +19,6 @@ import (
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -80,7 +79,7 @@ func joinFailures(failures []error) error {
 	}
 
 	// The registry's Retry-After doesn't hold up the next attempt, in which a mirror may deliver.
-	return fault.New(code, nil, "%s", message)
+	return NewFault(code, nil, "%s", message)
 }
 
 // endpoints returns the mirrors of an image's registry, and as the last one the registry.

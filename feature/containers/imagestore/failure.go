@@ -19,24 +19,23 @@ import (
 	"github.com/containerd/errdefs"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 	"starling.dev/starling/lifecycle"
 )
 
 // resolveError explains why a registry did not resolve the image.
 func (e *endpoint) resolveError(ref imageRef, err error) error {
 	if errdefs.IsNotFound(err) {
-		return fault.New(api.ImageNotFound, err, "image %s was not found; registry %s has no image with that name and tag", ref.given, e.name)
+		return NewFault(api.ImageNotFound, err, "image %s was not found; registry %s has no image with that name and tag", ref.given, e.name)
 	}
 
 	// Registries with tokens give the same answer for a repository that doesn't exist and for a private one.
 	anonymous := e.login() == login{}
 	switch {
 	case refused(err) && anonymous && e.tokens.Load():
-		return fault.New(api.ImageNotFound, err, "image %s was not found; registry %s has no such public image; "+
+		return NewFault(api.ImageNotFound, err, "image %s was not found; registry %s has no such public image; "+
 			"check the name, or if the image is private, %s", ref.given, e.name, loginCommand(e.address.Host))
 	case refused(err) && e.tokenRefused.Load():
-		return fault.New(api.ImageNotFound, err, "image %s was not found; registry %s has no such image that user %s may pull; "+
+		return NewFault(api.ImageNotFound, err, "image %s was not found; registry %s has no such image that user %s may pull; "+
 			"check the name, and the user's rights", ref.given, e.name, e.login().user)
 	}
 
@@ -61,15 +60,15 @@ func (e *endpoint) pullError(ref imageRef, err error) error {
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("pull image %s: %w", ref.given, err)
 	case refused(err):
-		return fault.New(api.Unauthorized, err, "registry %s refuses image %s: %s", e.name, ref.given, e.loginAdvice())
+		return NewFault(api.Unauthorized, err, "registry %s refuses image %s: %s", e.name, ref.given, e.loginAdvice())
 	case status != 0 && status != http.StatusRequestTimeout && status < http.StatusInternalServerError, errdefs.IsNotFound(err):
-		return fault.New(api.ImageNotFound, err, "registry %s did not return image %s: %s", e.name, ref.given, withoutQueries(err))
+		return NewFault(api.ImageNotFound, err, "registry %s did not return image %s: %s", e.name, ref.given, withoutQueries(err))
 	case network && strings.HasPrefix(ref.domain, localDomain+":"):
-		return fault.New(api.RegistryUnreachable, err,
+		return NewFault(api.RegistryUnreachable, err,
 			"can't reach registry %s on the pod's machine; an image that was pushed through `peer forward registry` has the name %s",
 			ref.domain, localDomain+strings.TrimPrefix(ref.given, ref.domain))
 	case network: // without its cause, whose deadline would count as the step's own
-		return fault.New(api.RegistryUnreachable, nil, "can't reach registry %s for image %s: %s", e.name, ref.given, withoutQueries(err))
+		return NewFault(api.RegistryUnreachable, nil, "can't reach registry %s for image %s: %s", e.name, ref.given, withoutQueries(err))
 	}
 
 	return fmt.Errorf("pull image %s: %w", ref.given, err)
@@ -112,9 +111,9 @@ func (e *endpoint) limitError(ref imageRef, limit *limited) error {
 		advice = "use a mirror, or log in: " + loginCommand(e.address.Host)
 	}
 
-	err := fault.New(api.RateLimited, nil, "registry %s refuses image %s because of too many requests; %s", e.name, ref.given, advice)
+	err := NewFault(api.RateLimited, nil, "registry %s refuses image %s because of too many requests; %s", e.name, ref.given, advice)
 	if limit.status != http.StatusTooManyRequests {
-		err = fault.New(api.RegistryUnreachable, nil, "registry %s is unavailable, and asks to wait for image %s", e.name, ref.given)
+		err = NewFault(api.RegistryUnreachable, nil, "registry %s is unavailable, and asks to wait for image %s", e.name, ref.given)
 	}
 
 	return &lifecycle.Backoff{Err: err, After: time.Until(limit.until)}
@@ -123,7 +122,7 @@ func (e *endpoint) limitError(ref imageRef, limit *limited) error {
 // trustError explains why no TLS connection could be trusted. It returns nil for other failures.
 func (e *endpoint) trustError(err error) error {
 	if errors.Is(err, http.ErrSchemeMismatch) {
-		return fault.New(api.RegistryUntrusted, err,
+		return NewFault(api.RegistryUntrusted, err,
 			"registry %s speaks plain HTTP; to allow that, give config/%s the file %[1]s/%[3]s with the line http://%[4]s",
 			e.name, SettingsConfig, fileURL, e.address.Host)
 	}
@@ -133,12 +132,12 @@ func (e *endpoint) trustError(err error) error {
 	case !ok:
 		return nil
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fault.New(api.RegistryUntrusted, err,
+		return NewFault(api.RegistryUntrusted, err,
 			"the certificate of registry %s is signed by %q, which is unknown; to trust it, give config/%s its certificate as the file %[1]s/%[4]s",
 			e.name, invalid.UnverifiedCertificates[0].Issuer, SettingsConfig, fileCA)
 	}
 
-	return fault.New(api.RegistryUntrusted, err, "the certificate of registry %s is invalid: %v", e.name, invalid.Err)
+	return NewFault(api.RegistryUntrusted, err, "the certificate of registry %s is invalid: %v", e.name, invalid.Err)
 }
 
 // proxyError explains why a proxy did not connect to a host. It returns nil if it did.
@@ -147,10 +146,10 @@ func proxyError(proxy *url.URL, host string, answer *http.Response) error {
 	case http.StatusOK:
 		return nil
 	case http.StatusProxyAuthRequired, http.StatusUnauthorized:
-		return fault.New(api.Unauthorized, nil, "proxy %s needs a valid login; %s", proxy.Host, loginCommand(proxy.Host))
+		return NewFault(api.Unauthorized, nil, "proxy %s needs a valid login; %s", proxy.Host, loginCommand(proxy.Host))
 	}
 
-	return fault.New(api.RegistryUnreachable, nil, "proxy %s does not connect to %s: %s", proxy.Host, host, answer.Status)
+	return NewFault(api.RegistryUnreachable, nil, "proxy %s does not connect to %s: %s", proxy.Host, host, answer.Status)
 }
 
 // plainProxy returns the proxy that answers a request without TLS, or nil.
@@ -174,7 +173,7 @@ func (e *endpoint) otherRefusal(r *http.Request, answer *http.Response) error {
 	case http.StatusForbidden:
 		// Another registry would have asked for a login first.
 		if r.Response != nil && r.URL.Host != e.address.Host && r.Header.Get("Authorization") == "" {
-			return fault.New(api.RegistryUnreachable, nil,
+			return NewFault(api.RegistryUnreachable, nil,
 				"registry %s redirects to %s, which answers %s; check that firewalls and proxies allow it", e.name, r.URL.Host, answer.Status)
 		}
 	}

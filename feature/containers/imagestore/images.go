@@ -17,8 +17,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
-	"starling.dev/starling/internal/keyed"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -58,7 +57,7 @@ type Store struct {
 	cfg    Config
 	client *containerd.Client
 	// refs serialises the changes of a name.
-	refs keyed.Mutex
+	refs syncs.KeyedMutex
 	// collecting prevents the collection of images while one is settled for a pod. It is locked after refs.
 	collecting sync.RWMutex
 	// asked holds, by name, when the last successful comparison with the members began.
@@ -137,10 +136,10 @@ func (s *Store) ensure(ctx context.Context, ref imageRef, mayPull bool) (contain
 func (s *Store) notFound(ctx context.Context, ref imageRef, err error) error {
 	if tag, _, pinned := strings.Cut(ref.given, "@"); pinned {
 		if other, _ := Latest(ctx, s, tag); other != "" && other != ref.digest {
-			return fault.New(api.ImageNotFound, err, "image %s was not found; %s exists with another digest, %.19s", ref.given, tag, other)
+			return NewFault(api.ImageNotFound, err, "image %s was not found; %s exists with another digest, %.19s", ref.given, tag, other)
 		}
 	}
-	return fault.New(api.ImageNotFound, err, "image %s was not found; load it with peer image load -f FILE", ref.given)
+	return NewFault(api.ImageNotFound, err, "image %s was not found; load it with peer image load -f FILE", ref.given)
 }
 
 // settleHeld settles an image on this machine. Collect can't remove it meanwhile, and a
@@ -227,7 +226,7 @@ func (s *Store) Find(ctx context.Context, given, digest string) (containerd.Imag
 	}
 	image, err := s.client.GetImage(ctx, name)
 	if errdefs.IsNotFound(err) {
-		return nil, fault.New(api.ImageNotFound, err, "image %s is no longer on this machine", name)
+		return nil, NewFault(api.ImageNotFound, err, "image %s is no longer on this machine", name)
 	}
 	return image, err
 }

@@ -13,7 +13,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 )
 
 // importArchive stores the content of an archive, and names its images.
@@ -66,7 +65,7 @@ func namedIn(ctx context.Context, store content.Provider, top ocispec.Descriptor
 			return nil, err
 		}
 		if ref.digest != "" && ref.digest != m.Digest.String() {
-			return nil, fault.New(api.Invalid, nil, "the archive names an image %s, but its digest is %s", name, m.Digest)
+			return nil, NewFault(api.Invalid, nil, "the archive names an image %s, but its digest is %s", name, m.Digest)
 		}
 		list = append(list, images.Image{Name: ref.name, Target: m})
 	}
@@ -92,7 +91,7 @@ func (s *Store) accept(ctx context.Context, name string, target ocispec.Descript
 		return err
 	}
 	if s.cfg.Untrusted() {
-		return fault.New(api.Unauthorized, nil, "this machine is a member, and can't name an image; load or push %s on a manager", name)
+		return NewFault(api.Unauthorized, nil, "this machine is a member, and can't name an image; load or push %s on a manager", name)
 	}
 	if cancel, ok := s.pulls.Load(ref.name); ok {
 		cancel.(context.CancelCauseFunc)(errLoaded)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/containerd/containerd/v2/core/snapshots"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -33,7 +33,7 @@ func (s *Store) reportProgress(ctx context.Context) (stop func()) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		var before int64
-		for wake.After(ctx, unpackLook) {
+		for syncs.After(ctx, unpackLook) {
 			now := s.unpacking(ctx)
 			if now != before {
 				lifecycle.Progressed(ctx)

@@ -23,8 +23,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -114,7 +113,7 @@ func (s *Store) fetchParts(ref imageRef, target ocispec.Descriptor, members *swa
 
 			err := members.fetch(ctx, s.client.ContentStore(), part)
 			if err != nil && ref.local() {
-				return nil, fault.New(api.StepFailed, nil, "another machine has image %s, but the transfer failed: %v", ref.given, err)
+				return nil, NewFault(api.StepFailed, nil, "another machine has image %s, but the transfer failed: %v", ref.given, err)
 			}
 
 			children, err := s.resume(ctx, registry, part)
@@ -167,7 +166,7 @@ func (s *Store) dropPart(ctx context.Context, key string) error {
 		if err == nil || errdefs.IsNotFound(err) {
 			return nil
 		}
-		if attempt == attempts || !wake.After(ctx, pause) {
+		if attempt == attempts || !syncs.After(ctx, pause) {
 			return err
 		}
 	}
@@ -214,7 +213,8 @@ func platformError(ref imageRef, found []ocispec.Platform) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fault.New(api.ImagePlatform, nil, "image %s is built for %s, but this machine is %s; build it for %[3]s, or require a suitable machine",
+	return NewFault(api.ImagePlatform, nil,
+		"image %s is built for %s, but this machine is %s; build it for %[3]s, or require a suitable machine",
 		ref.given, strings.Join(names, ", "), platforms.Format(platforms.DefaultSpec()))
 }
 
@@ -225,7 +225,7 @@ func (s *Store) explain(ref imageRef, err error) error {
 		return err
 	}
 	if errdefs.IsUnavailable(err) {
-		return fault.Unreachable(s.cfg.Socket, err)
+		return Unreachable(s.cfg.Socket, err)
 	}
 	return fmt.Errorf("make image %s ready: %w", ref.given, err)
 }

@@ -21,7 +21,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 )
 
 const (
@@ -176,7 +175,7 @@ func (r request) putManifest() error {
 	}
 	parts, err := r.parts(ctx, target)
 	if err != nil {
-		return fault.New(api.Invalid, nil, "image %s is incomplete: %v", ref.name, err)
+		return NewFault(api.Invalid, nil, "image %s is incomplete: %v", ref.name, err)
 	}
 	if ref.digest != "" {
 		// Collect removes this name like that of a pulled image.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/netutil"
 )
 
 // quota is what a rate limit applies to. Another login has another quota. Some registries limit single repositories.
@@ -43,7 +43,7 @@ func (r *rateLimits) check(q quota, now time.Time) error {
 
 // note returns an error if an answer demands a wait, and remembers the wait.
 func (r *rateLimits) note(q quota, answer *http.Response, now time.Time) error {
-	wait := retryafter.Of(answer.Header, now)
+	wait := netutil.RetryAfter(answer.Header, now)
 	busy := answer.StatusCode == http.StatusServiceUnavailable && wait > 0
 	if answer.StatusCode != http.StatusTooManyRequests && !busy {
 		return nil

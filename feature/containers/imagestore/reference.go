@@ -7,7 +7,6 @@ import (
 	"github.com/distribution/reference"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 )
 
 // localDomain is the domain of images that don't come from a registry.
@@ -30,7 +29,7 @@ type imageRef struct {
 func parseRef(given string) (imageRef, error) {
 	named, err := reference.ParseNormalizedNamed(given)
 	if err != nil {
-		return imageRef{}, fault.New(api.Invalid, err, "%q is not an image reference (%v); write it as registry.example/name:tag", given, err)
+		return imageRef{}, NewFault(api.Invalid, err, "%q is not an image reference (%v); write it as registry.example/name:tag", given, err)
 	}
 	ref := imageRef{
 		given:      given,

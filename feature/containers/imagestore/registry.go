@@ -23,7 +23,6 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -83,7 +82,7 @@ func (o router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(o.store.in(r.Context()))
 		if err := o.routes[r.Method+" "+m[2]](request{r, w, o.store, o.store.client.ContentStore(), m[1], m[3]}); err != nil {
 			status, code := classify(m[2], err)
-			refuse(w, status, code, fault.Explain(o.store.cfg.Socket, err).Error())
+			refuse(w, status, code, ExplainFault(o.store.cfg.Socket, err).Error())
 		}
 	}
 }
@@ -133,9 +132,9 @@ func readManifest(r io.Reader, ref imageRef) (raw []byte, desc ocispec.Descripto
 	desc = ocispec.Descriptor{MediaType: cmp.Or(index.MediaType, ocispec.MediaTypeImageManifest), Digest: digest.FromBytes(raw), Size: int64(len(raw))}
 	switch {
 	case err != nil || len(raw) > maxManifest || index.SchemaVersion != 2 || !images.IsManifestType(desc.MediaType) && !images.IsIndexType(desc.MediaType):
-		err = fault.New(api.Invalid, nil, "%s is not an OCI or Docker manifest of at most 4 MiB", ref.name)
+		err = NewFault(api.Invalid, nil, "%s is not an OCI or Docker manifest of at most 4 MiB", ref.name)
 	case ref.digest != "" && ref.digest != desc.Digest.String():
-		err = fault.New(api.Invalid, nil, "the manifest of %s has the digest %s", ref.name, desc.Digest)
+		err = NewFault(api.Invalid, nil, "the manifest of %s has the digest %s", ref.name, desc.Digest)
 	}
 	return raw, desc, err
 }
@@ -244,7 +243,7 @@ func (r request) page(tags []string) ([]string, error) {
 
 	n, err := strconv.Atoi(query.Get("n"))
 	if err != nil || n < 0 {
-		return nil, fault.New(api.Invalid, nil, "n must be a number of tags, not %q", query.Get("n"))
+		return nil, NewFault(api.Invalid, nil, "n must be a number of tags, not %q", query.Get("n"))
 	}
 
 	if n > 0 && n < len(tags) {

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/net/http/httpproxy"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
 )
 
 // SettingsConfig is the config that says how all machines reach registries.
@@ -33,7 +32,7 @@ const (
 type settings map[string]string
 
 func invalidSetting(name, problem string) error {
-	return fault.New(api.Invalid, nil, "%s of config/%s %s", name, SettingsConfig, problem)
+	return NewFault(api.Invalid, nil, "%s of config/%s %s", name, SettingsConfig, problem)
 }
 
 // file returns a file of a host, and its name. Both are empty if there is none.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/internal/gcpace"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -76,7 +76,7 @@ func accept(listener net.Listener, arrived chan<- *net.UnixConn) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			wake.After(context.Background(), acceptPause)
+			syncs.After(context.Background(), acceptPause)
 		default:
 			arrived <- conn.(*net.UnixConn)
 		}
@@ -110,7 +110,7 @@ func serveJob(terminated context.Context, conn *net.UnixConn, start StartFunc) {
 	asked, ask := context.WithCancel(context.Background())
 	defer ask()
 	go func() {
-		if job.Asked || awaitByte(conn) == nil || wake.On(asked, terminated.Done()) {
+		if job.Asked || awaitByte(conn) == nil || syncs.Await(asked, terminated.Done()) {
 			ask()
 		}
 	}()

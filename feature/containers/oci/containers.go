@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 
-	"starling.dev/starling/feature/containers/oci/declared"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -260,7 +259,7 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 
 // Declared implements a part of host.Inspector.
 func (r *Runtime) Declared(ctx context.Context, id string) (host.Declared, error) {
-	return declared.Read(r.in(ctx), r.client, id)
+	return readDeclared(r.in(ctx), r.client, id)
 }
 
 func statusOf(r record) *host.ContainerStatus {

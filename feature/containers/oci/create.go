@@ -17,8 +17,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/containers/imagestore"
-	"starling.dev/starling/feature/containers/imagestore/fault"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -42,7 +41,8 @@ func (c *Containers) create(
 	ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, generation uint64, d decision,
 ) (*record, error) {
 	if spec.Memory > 0 && c.cfg.NoMemoryCgroup {
-		return nil, fault.New(api.NoMemoryCgroup, nil, "container %s of pod %s has a memory limit, and the kernel's memory cgroup is off",
+		return nil, imagestore.NewFault(api.NoMemoryCgroup, nil,
+			"container %s of pod %s has a memory limit, and the kernel's memory cgroup is off",
 			spec.Name, pod.Name)
 	}
 	for _, m := range spec.Mounts {
@@ -142,8 +142,8 @@ func withFinishTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
 		defer cancel()
-		if wake.On(later, ctx.Done()) {
-			wake.After(later, finishTime)
+		if syncs.Await(later, ctx.Done()) {
+			syncs.After(later, finishTime)
 		}
 	}()
 	return later, cancel
@@ -226,12 +226,12 @@ func startFailure(rec record, err error) error {
 
 	// A pod's own shim may end because of its spec.
 	if rec.Shim != "" && strings.Contains(err.Error(), ttrpc.ErrClosed.Error()) { // containerd passes on only the text
-		return fault.New(api.RuntimeUnavailable, err,
+		return imagestore.NewFault(api.RuntimeUnavailable, err,
 			"container %s of pod %s can't start: its containerd shim ended", rec.Container, rec.PodName)
 	}
 
 	reason := withAdvice(plainReason(err.Error()))
-	return fault.New(api.StepFailed, err, "container %s of pod %s can't start: %s", rec.Container, rec.PodName, reason)
+	return imagestore.NewFault(api.StepFailed, err, "container %s of pod %s can't start: %s", rec.Container, rec.PodName, reason)
 }
 
 // plainReason removes the prefixes that containerd and runc add to an error.

@@ -57,4 +57,17 @@
 //
 // Versions from 1.6 on are supported. The transfer, sandbox and mount services are not
 // used, because 1.6 lacks them.
+//
+// The part in confine*.go applies a container's isolation to its OCI spec.
+//
+// confine.go sets capabilities, namespaces, devices, limits and the seccomp filter. confine_apparmor.go decides which containers get
+// the AppArmor profile; the caller loads it.
+//
+// declared.go reads the settings of a container's image, other than its program.
+//
+// subpath.go gives a part of a volume a path that no container can redirect.
+//
+// The OCI runtime mounts by path, and another container can replace any directory of a shared volume with a link meanwhile. So the
+// kernel resolves the subpath once, confined to the volume, and the open file is mounted outside of it. That mount is a pin.
+// It is needed only until the runtime has created the container's own mounts.
 package oci

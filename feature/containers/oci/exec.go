@@ -17,7 +17,7 @@ import (
 	specs "github.com/opencontainers/runtime-spec/specs-go"
 
 	"starling.dev/starling/feature/containers/datadir"
-	"starling.dev/starling/feature/containers/rootfs/users"
+	"starling.dev/starling/feature/containers/rootfs"
 )
 
 // ExecSpec describes a command to run in a running container.
@@ -80,7 +80,7 @@ func execIn(inside context.Context, r *Runtime, task containerd.Task, id, contai
 		return 0, r.execFailure(container, e, err)
 	}
 	if e.User != "" {
-		if spec.Process.User, err = users.Lookup(task.Pid(), e.User); err != nil {
+		if spec.Process.User, err = rootfs.LookupUser(task.Pid(), e.User); err != nil {
 			return 0, r.execFailure(container, e, err)
 		}
 	}

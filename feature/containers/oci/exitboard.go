@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -39,7 +39,7 @@ func (b *exitBoard) post(containerID string, exit host.Exit) {
 		b.queue = b.queue[1:]
 	}
 	b.queue = append(b.queue, exit)
-	wake.Signal(b.posted)
+	syncs.Signal(b.posted)
 }
 
 // forget drops a container that no longer exists.
@@ -64,7 +64,7 @@ func (b *exitBoard) drain(ctx context.Context, tell func(host.Exit)) {
 		for _, exit := range b.take() {
 			tell(exit)
 		}
-		if !wake.On(ctx, b.posted) {
+		if !syncs.Await(ctx, b.posted) {
 			return
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/kernel/stall"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -62,7 +62,7 @@ func TestPodsShareALimit(t *testing.T) {
 
 // The kernel would never kill this container, since it can always evict another page.
 func TestAStallIsEnded(t *testing.T) {
-	if !stall.IsMeasured() {
+	if !kernel.MeasuresStalls() {
 		t.Skip("this kernel measures no stalls; boot it with psi=1")
 	}
 	f := newLoadedFixture(t, func(c *Config) { c.Memory = 128 << 20 })

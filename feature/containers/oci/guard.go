@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/feature/containers/keeper"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -90,7 +90,7 @@ func startGuarding(job keeper.Job) (run func(context.Context), err error) {
 // kills those that remain.
 func awaitEmpty(ctx context.Context, cgroup string) {
 	for len(processes(cgroup)) > 0 && ctx.Err() == nil {
-		wake.After(ctx, lookAgain)
+		syncs.After(ctx, lookAgain)
 	}
 }
 
@@ -154,7 +154,7 @@ func (g *guard) run(ctx context.Context) {
 		}
 		if until <= now {
 			g.stop(tenure)
-			wake.After(ctx, lookAgain)
+			syncs.After(ctx, lookAgain)
 			continue
 		}
 
@@ -164,7 +164,7 @@ func (g *guard) run(ctx context.Context) {
 			g.save()
 		}
 		if sleepUntil(ctx, min(until, now+readAgain)) != nil {
-			wake.After(ctx, lookAgain) // without a timer, the guard polls
+			syncs.After(ctx, lookAgain) // without a timer, the guard polls
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
+	"starling.dev/starling/feature/containers/imagestore"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 )
@@ -144,7 +144,7 @@ func finishStart(ctx context.Context, r *Runtime, rec record, restart restartPol
 	if judge(rec, restart).exited != nil {
 		return exitedStatus(rec, rec.Exit), nil
 	}
-	return nil, fault.New(api.ContainerExited, nil, "%s, so the container was stopped", reason)
+	return nil, imagestore.NewFault(api.ContainerExited, nil, "%s, so the container was stopped", reason)
 }
 
 // runPostStart ignores the failure of a hook if the container has ended meanwhile. That exit is reported as usual.

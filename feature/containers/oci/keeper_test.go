@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -232,7 +232,7 @@ func TestOutputContinuesWhenTheResumptionIsKilled(t *testing.T) {
 	}
 	killProcess(t, keeperOf(t, f.podsDir()))
 	resuming := 0
-	for resuming == 0 && wake.After(f.ctx, time.Millisecond) {
+	for resuming == 0 && syncs.After(f.ctx, time.Millisecond) {
 		for pid, args := range holders(sockets.Name()) {
 			if strings.Contains(args[len(args)-1], f.pod.ID) && pid != first {
 				resuming = pid

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Kill kills all processes of a pod, and waits until they have ended. [Runtime.Watch] reports the exits.
@@ -47,7 +47,7 @@ func emptyCgroup(ctx context.Context, cgroup string) error {
 		}
 
 		killCgroup(cgroup, found)
-		if !wake.After(ctx, 10*time.Millisecond) {
+		if !syncs.After(ctx, 10*time.Millisecond) {
 			return context.Cause(ctx)
 		}
 	}

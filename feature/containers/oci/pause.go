@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // freezer names the files and values that freeze a cgroup.
@@ -101,7 +101,7 @@ func Pause(ctx context.Context, namespace, podID string, paused bool) error {
 	for {
 		if f.canDeadlock && time.Since(began) > patience {
 			_ = f.set(dir, false) // the next write reports errors
-			wake.After(ctx, patience/10)
+			syncs.After(ctx, patience/10)
 			patience *= 2
 		}
 
@@ -112,7 +112,7 @@ func Pause(ctx context.Context, namespace, podID string, paused bool) error {
 		if err != nil || f.isFrozen(dir) {
 			return err
 		}
-		if !wake.After(ctx, time.Millisecond) {
+		if !syncs.After(ctx, time.Millisecond) {
 			return fmt.Errorf("pause the pod: %w", context.Cause(ctx))
 		}
 	}

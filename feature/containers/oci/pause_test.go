@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // interruptExecs calls do at many moments in the life of a pod whose program keeps replacing itself, as runc does for each exec probe.
@@ -18,7 +18,7 @@ func interruptExecs(t *testing.T, do func(f *fixture)) {
 	f := newFixture(t)
 	f.ensure(app("again"))
 	for n := range 100 {
-		wake.After(f.ctx, time.Duration(n)*50*time.Microsecond)
+		syncs.After(f.ctx, time.Duration(n)*50*time.Microsecond)
 		do(f)
 	}
 	if len(processes(podCgroup(f.cfg.Namespace, f.pod.ID))) == 0 {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -15,7 +15,7 @@ const waitReport = 10 * time.Second
 func countAsProgress(ctx context.Context) (end func()) {
 	waiting, end := context.WithCancel(ctx)
 	go func() {
-		for wake.After(waiting, waitReport) {
+		for syncs.After(waiting, waitReport) {
 			lifecycle.Progressed(ctx)
 		}
 	}()

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"starling.dev/starling/feature/containers/imagestore"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 func untrusted(m imagestore.Member) imagestore.Member {
@@ -90,7 +90,7 @@ func TestAMemberCannotHoldUpAPull(t *testing.T) {
 		}
 		for piece := range slices.Chunk(body, 16<<10) { // enough not to count as stalled
 			w.Write(piece)
-			if !wake.After(r.Context(), time.Second) {
+			if !syncs.After(r.Context(), time.Second) {
 				return
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/opencontainers/runtime-spec/specs-go"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
+	"starling.dev/starling/feature/containers/imagestore"
 )
 
 // checkMount applies [Config.CheckMount].
@@ -20,7 +20,7 @@ func checkMount(ctx context.Context, cfg Config, source, target string) error {
 		return nil
 	}
 	if err := cfg.CheckMount(ctx, source); err != nil {
-		return fault.New(api.ShareUnavailable, err, "%s: %v", target, err)
+		return imagestore.NewFault(api.ShareUnavailable, err, "%s: %v", target, err)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
 
-	"starling.dev/starling/feature/containers/imagestore/fault"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/internal/syncs"
 )
 
 // podRecords returns all generations of a pod's containers. It waits for their shims, so no phase is unknown.
@@ -114,7 +114,7 @@ func awaitProcess(ctx context.Context, r *Runtime, rec record) (*tasktypes.Proce
 		if ctx.Err() == nil && (err != nil || !isSilent(r.cfg, rec, process)) {
 			return process, err
 		}
-		wake.After(ctx, askShimAgain)
+		syncs.After(ctx, askShimAgain)
 	}
 	return nil, fmt.Errorf("wait for an answer from the containerd shim of container %s: %w", rec.ID, ctx.Err())
 }
@@ -131,4 +131,4 @@ func phaseOf(status tasktypes.Status) phase {
 }
 
 // explain adds containerd's socket to the error if containerd does not answer.
-func (r *Runtime) explain(err error) error { return fault.Explain(r.cfg.Socket, err) }
+func (r *Runtime) explain(err error) error { return imagestore.ExplainFault(r.cfg.Socket, err) }

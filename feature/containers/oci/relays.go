@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/ipv4/relay"
 )
 
@@ -53,7 +53,7 @@ func (r *relays) use(path, resolv string) (release func()) {
 
 // serveRelay runs a relay until ctx ends. It tries again after a failure, as when the process is out of descriptors.
 func serveRelay(ctx context.Context, path, resolv string) {
-	for relay.Serve(ctx, path, resolv) != nil && wake.After(ctx, time.Second) {
+	for relay.Serve(ctx, path, resolv) != nil && syncs.After(ctx, time.Second) {
 	}
 }
 

@@ -13,8 +13,7 @@ import (
 	"github.com/containerd/containerd/v2/pkg/namespaces"
 
 	"starling.dev/starling/feature/containers/imagestore"
-	"starling.dev/starling/feature/containers/imagestore/fault"
-	"starling.dev/starling/internal/keyed"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Runtime manages this peer's containers and images in one containerd. Its methods may be
@@ -24,7 +23,7 @@ type Runtime struct {
 	client *containerd.Client
 	images *imagestore.Store
 	// pods serialises the changes of a pod, by pod ID.
-	pods  keyed.Mutex
+	pods  syncs.KeyedMutex
 	board exitBoard
 	// awaited holds how long the stop of a container has waited for open requests, as a time.Duration by ID.
 	awaited sync.Map
@@ -75,7 +74,7 @@ func (r *Runtime) Version(ctx context.Context) (string, error) {
 	defer cancel()
 	v, err := r.client.Version(ctx)
 	if err != nil {
-		return "", fault.Unreachable(r.cfg.Socket, err)
+		return "", imagestore.Unreachable(r.cfg.Socket, err)
 	}
 	version, _, _ := strings.Cut(strings.TrimPrefix(v.Version, "v"), "~")
 	return "containerd " + version, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/containerd/containerd/v2/defaults"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/imagestore/fault"
+	"starling.dev/starling/feature/containers/imagestore"
 )
 
 // ociRuntime is an OCI runtime that a pod may request.
@@ -50,7 +50,8 @@ func runtimeFor(name string) (shim string, options *runcoptions.Options, err err
 	r := ociRuntimes[name]
 	path, err := exec.LookPath(r.program)
 	if err != nil {
-		return "", nil, fault.New(api.RuntimeUnavailable, err, "this machine has no OCI runtime %q; it has %s", name, strings.Join(Runtimes(), ", "))
+		return "", nil, imagestore.NewFault(api.RuntimeUnavailable, err,
+			"this machine has no OCI runtime %q; it has %s", name, strings.Join(Runtimes(), ", "))
 	}
 	if r.shim != defaults.DefaultRuntime {
 		return r.shim, nil, nil

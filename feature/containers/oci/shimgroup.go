@@ -18,8 +18,7 @@ import (
 	"github.com/containerd/containerd/v2/pkg/oci"
 	"github.com/containerd/errdefs"
 
-	"starling.dev/starling/feature/containers/oci/declared"
-	"starling.dev/starling/internal/keyed"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -40,7 +39,7 @@ type shimGroups struct {
 	// queues admit one start at a time, so that a slow shim takes only one of the machine's turns.
 	queues map[string]startTurns
 	// locks are held while a task is created or deleted. A shim ends after its last task, and must get no new one meanwhile.
-	locks keyed.Mutex
+	locks syncs.KeyedMutex
 	// unwatchable is set once a shim has listened at an unexpected place. Later containers get their own.
 	unwatchable atomic.Bool
 	// checkEvery is the pause between two checks for shims that hang, and patience how long one may be silent.
@@ -64,7 +63,7 @@ func (g *shimGroups) choose(ctx context.Context, podID string, spec host.Contain
 		return ""
 	}
 
-	declarations, err := declared.OfImage(ctx, image)
+	declarations, err := declaredOf(ctx, image)
 	if err != nil {
 		return ""
 	}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -56,7 +56,7 @@ func (s *sharing) removeAll() {
 		}
 	}
 	for left := s.remains(); len(left) > 0; left = s.remains() { // loggers end by themselves
-		if !wake.After(s.ctx, 100*time.Millisecond) {
+		if !syncs.After(s.ctx, 100*time.Millisecond) {
 			s.t.Fatalf("the pods have left %q", left)
 		}
 	}
@@ -104,7 +104,7 @@ func sendSignal(t *testing.T, pid int, signal syscall.Signal) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for signal == syscall.SIGSTOP && statOf(pid).State != "T" && alive(uint32(pid)) {
-		if !wake.After(ctx, time.Millisecond) {
+		if !syncs.After(ctx, time.Millisecond) {
 			t.Fatalf("process %d does not stop", pid)
 		}
 	}
@@ -120,7 +120,7 @@ func (f *fixture) ensureAnother(old uint32) uint32 {
 			}
 			return got[0].PID
 		}
-		if !wake.After(f.ctx, 50*time.Millisecond) {
+		if !syncs.After(f.ctx, 50*time.Millisecond) {
 			f.t.Errorf("pod %s has not started: %v", f.pod.ID, err)
 			return 0
 		}

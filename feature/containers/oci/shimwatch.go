@@ -10,7 +10,7 @@ import (
 	"github.com/containerd/ttrpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // A shim that hangs reports no exits, and none of its containers can be stopped. So the peer kills a shared one, whose containers
@@ -35,7 +35,7 @@ func (g *shimGroups) watch(ctx context.Context) (stop func()) {
 			defer pingers[n].close()
 		}
 
-		for wake.Tick(ctx, g.checkEvery) {
+		for syncs.Tick(ctx, g.checkEvery) {
 			for n, group := range g.names {
 				g.check(ctx, group, &pingers[n])
 			}
@@ -62,7 +62,7 @@ func (g *shimGroups) check(ctx context.Context, group string, pinger *shimPinger
 
 	var suspect shim
 	for range shimSamples {
-		if !wake.After(silent, g.patience/shimSamples) {
+		if !syncs.After(silent, g.patience/shimSamples) {
 			return
 		}
 		s, ok := g.find(group)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -66,7 +66,7 @@ func TestShimThatWaitsForALoggerIsNotKilled(t *testing.T) {
 	// The loggers of running containers must not excuse a shim that hangs.
 	shim, _ := s.shims.find(s.shims.names[0])
 	for shim.isBusy() {
-		if !wake.After(s.ctx, 10*time.Millisecond) {
+		if !syncs.After(s.ctx, 10*time.Millisecond) {
 			t.Fatal("an idle shim counts as busy")
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // ShutdownPlan orders and bounds the stops before a machine goes down. The zero value does neither.
@@ -58,7 +58,7 @@ func (p ShutdownPlan) Run(ctx context.Context, r *Runtime) error {
 			defer close(ended[i])
 			for j, other := range all {
 				if slices.Contains(p.After[rec.PodID], other.PodID) {
-					wake.On(waiting, ended[j])
+					syncs.Await(waiting, ended[j])
 				} else if other.PodID == rec.PodID && rec.Stop.Last && !other.Stop.Last {
 					<-ended[j]
 				}

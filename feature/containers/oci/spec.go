@@ -18,11 +18,9 @@ import (
 	specs "github.com/opencontainers/runtime-spec/specs-go"
 
 	"starling.dev/starling/feature/containers/datadir"
-	"starling.dev/starling/feature/containers/kernel/devices"
-	"starling.dev/starling/feature/containers/oci/confine"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/containers/reaper"
-	"starling.dev/starling/feature/containers/rootfs/seed"
-	"starling.dev/starling/feature/containers/rootfs/users"
+	"starling.dev/starling/feature/containers/rootfs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -31,7 +29,7 @@ import (
 func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image) []oci.SpecOpts {
 	options := []oci.SpecOpts{
 		withVersion,
-		users.With(image, spec),
+		rootfs.WithUser(image, spec),
 		oci.WithEnv(environment(pod, spec)),
 		withPath,
 		oci.WithHostname(pod.Hostname),
@@ -64,7 +62,7 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 		options = append(options, withNetwork(pod.NetNS))
 	}
 
-	options = append(options, confine.With(spec.Isolation), confine.WithAppArmor(spec.Isolation, r.cfg.AppArmorProfile))
+	options = append(options, withConfinement(spec.Isolation), withAppArmor(spec.Isolation, r.cfg.AppArmorProfile))
 	if len(spec.Isolation.CDI) > 0 { // last, since it replaces devices that the container also has by their paths
 		options = append(options, withCDI(r.cfg.CDIDirs, spec.Isolation.CDI))
 	}
@@ -73,7 +71,7 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 
 func withCDI(dirs, requests []string) oci.SpecOpts {
 	return func(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
-		return devices.Inject(s, dirs, requests)
+		return kernel.InjectDevices(s, dirs, requests)
 	}
 }
 
@@ -170,7 +168,7 @@ func withEnvFile(file string) oci.SpecOpts {
 func ownMounts(spec host.ContainerSpec) []specs.Mount {
 	var mounts []specs.Mount
 	for _, m := range spec.Mounts {
-		mount := bind(seed.Source(m), m.Target, m.ReadOnly) // runc may drop the flags that the source has
+		mount := bind(rootfs.SeedSource(m), m.Target, m.ReadOnly) // runc may drop the flags that the source has
 		if m.Foreign {
 			mount.Options = append(mount.Options, "nosuid", "nodev")
 		}

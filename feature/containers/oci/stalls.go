@@ -9,9 +9,8 @@ import (
 
 	"github.com/containerd/cgroups/v3"
 
-	"starling.dev/starling/feature/containers/kernel/memory"
-	"starling.dev/starling/feature/containers/kernel/stall"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/feature/containers/kernel"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The kernel kills a process only once it can free no more memory. Before that, it evicts the programs of all pods and reads them
@@ -38,9 +37,9 @@ func (r *Runtime) EndStalls(ctx context.Context) error {
 	var watch stallWatch
 	var before *memoryUse // that of the pods when the stall began
 	pods := "/" + r.cfg.Namespace
-	for wake.Tick(ctx, stallSample) {
-		forMemory, _ := stall.Read(pods, stall.Memory) // zero until the first pod starts
-		forDisk, _ := stall.Read(pods, stall.Disk)
+	for syncs.Tick(ctx, stallSample) {
+		forMemory, _ := kernel.ReadStall(pods, kernel.Memory) // zero until the first pod starts
+		forDisk, _ := kernel.ReadStall(pods, kernel.Disk)
 
 		switch lasted := watch.add(forMemory.Total+forDisk.Total, time.Now()); {
 		case lasted == 0:
@@ -80,7 +79,7 @@ type memoryUse struct {
 	swapped  int64 // beside that
 	reread   int64 // the evicted cache that it has read again since its start
 
-	stalls, diskStalls float64 // see [stall.Reading].Recent
+	stalls, diskStalls float64 // see [kernel.Stall].Recent
 }
 
 func (u memoryUse) held() int64 { return u.resident - u.cache }
@@ -109,8 +108,8 @@ func readMemoryUse(cgroup string) (u memoryUse) {
 	}
 
 	u.reread = int64(sumCounters(stat, refaults)) * int64(os.Getpagesize())
-	forMemory, _ := stall.Read(cgroup, stall.Memory)
-	forDisk, _ := stall.Read(cgroup, stall.Disk)
+	forMemory, _ := kernel.ReadStall(cgroup, kernel.Memory)
+	forDisk, _ := kernel.ReadStall(cgroup, kernel.Disk)
 	u.stalls, u.diskStalls = forMemory.Recent, forDisk.Recent
 	return u
 }
@@ -152,7 +151,7 @@ type spareMemory struct {
 }
 
 func (r *Runtime) spareMemory(pods memoryUse) spareMemory {
-	spare := spareMemory{room: 1, available: memory.AvailableShare()}
+	spare := spareMemory{room: 1, available: kernel.AvailableMemoryShare()}
 	if r.cfg.Memory > 0 {
 		spare.room -= float64(pods.held()) / float64(r.cfg.Memory)
 	}

@@ -13,7 +13,6 @@ import (
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/oci"
 
-	"starling.dev/starling/feature/containers/oci/subpath"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -22,14 +21,14 @@ func pinsDir(cfg Config) string { return filepath.Join(cfg.StateDir, "subpaths")
 
 // pinSubpaths mounts the subpaths of a container. It returns the pins, and the container's mounts with these as their sources.
 // The caller removes the pins, also after an error.
-func pinSubpaths(cfg Config, podID string, spec host.ContainerSpec) (pins []subpath.Pin, mounts []host.Mount, err error) {
+func pinSubpaths(cfg Config, podID string, spec host.ContainerSpec) (pins []pinSubpath, mounts []host.Mount, err error) {
 	mounts = slices.Clone(spec.Mounts)
 	for i, m := range mounts {
 		if m.Subpath == "" {
 			continue
 		}
 
-		pin := subpath.Pin{
+		pin := pinSubpath{
 			Volume: m.Source, Name: m.Subpath, Create: !spec.Isolation.DockerDefaults || !m.FromImage,
 			At: filepath.Join(pinsDir(cfg), fmt.Sprintf("%s.%s.%d", podID, spec.Name, i)),
 		}
@@ -59,9 +58,9 @@ func keepingSubpathOwners(mounts []host.Mount) []host.Mount {
 }
 
 // unpin removes pins once a task has its own mounts, or has failed to get them.
-func unpin(cfg Config, pins []subpath.Pin) {
+func unpin(cfg Config, pins []pinSubpath) {
 	for _, pin := range pins {
-		if err := subpath.Remove(pin.At); err != nil {
+		if err := removeSubpaths(pin.At); err != nil {
 			cfg.Logger.Warn("a part of a volume stays mounted until its pod is removed", "error", err)
 		}
 	}
@@ -72,7 +71,7 @@ func removePins(cfg Config, podID string) (err error) {
 	entries, _ := os.ReadDir(pinsDir(cfg)) // most machines have no such directory
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), podID+".") {
-			err = errors.Join(err, subpath.Remove(filepath.Join(pinsDir(cfg), e.Name())))
+			err = errors.Join(err, removeSubpaths(filepath.Join(pinsDir(cfg), e.Name())))
 		}
 	}
 	return err
@@ -82,7 +81,7 @@ func removePins(cfg Config, podID string) (err error) {
 const pinsAnnotation = "starling.dev/subpaths"
 
 // withPins records the pins for [pinAgain].
-func withPins(pins []subpath.Pin) oci.SpecOpts {
+func withPins(pins []pinSubpath) oci.SpecOpts {
 	if len(pins) == 0 {
 		return oci.Compose()
 	}
@@ -91,7 +90,7 @@ func withPins(pins []subpath.Pin) oci.SpecOpts {
 }
 
 // pinAgain mounts the subpaths of an existing container for another task.
-func pinAgain(ctx context.Context, container containerd.Container) (pins []subpath.Pin, err error) {
+func pinAgain(ctx context.Context, container containerd.Container) (pins []pinSubpath, err error) {
 	spec, err := loadedSpec(ctx, container)
 	if err != nil || spec.Annotations[pinsAnnotation] == "" {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/feature/containers/datadir"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // SupervisorConfig configures a [Supervisor].
@@ -97,7 +97,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		wait := restarts.next(time.Since(began))
 		s.cfg.Logger.Warn("containerd exited; restarting it", "after", wait, "error", err)
-		wake.After(ctx, wait)
+		syncs.After(ctx, wait)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (s *Supervisor) awaitService(ctx context.Context) {
 			s.once.Do(func() { close(s.ready) })
 			return
 		}
-		wake.After(ctx, 20*time.Millisecond)
+		syncs.After(ctx, 20*time.Millisecond)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -24,7 +24,7 @@ func TestSlowStartsTakeTurnsAndNoneTimesOut(t *testing.T) {
 				watchdog := time.AfterFunc(timeout, cancel)
 				release, err := turns.take(lifecycle.OnProgress(ctx, func() { watchdog.Reset(timeout) }))
 				rounds[i] = int(time.Since(began) / work)
-				if err != nil || !wake.After(ctx, work) {
+				if err != nil || !syncs.After(ctx, work) {
 					t.Errorf("start %d timed out", i)
 					return
 				}

@@ -13,7 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/containerd/typeurl/v2"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -43,7 +43,7 @@ func (r *Runtime) Watch(ctx context.Context, tell func(host.Exit)) error {
 		}
 		pause := restarts.next(time.Since(began))
 		r.cfg.Logger.Warn("lost containerd's events; subscribing again", "after", pause, "error", err)
-		wake.After(ctx, pause)
+		syncs.After(ctx, pause)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (r *Runtime) settleLocked(ctx context.Context, id string, seen *exitLabel) 
 	}
 	rec, ok, err := r.recordOf(ctx, container)
 	for rec.Phase == phaseUnknown {
-		wake.After(ctx, askShimAgain)
+		syncs.After(ctx, askShimAgain)
 		rec, ok, err = r.recordOf(ctx, container)
 	}
 	if err != nil || !ok || rec.Phase == phaseRunning || rec.Phase == phaseCreated {

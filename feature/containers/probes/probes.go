@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/containers/oci"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -103,7 +103,7 @@ func (p *Prober) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-turned:
-		case <-wake.AtTick(requery): // a rebuilt core doesn't report a turn
+		case <-syncs.AtTick(requery): // a rebuilt core doesn't report a turn
 		}
 	}
 }
@@ -176,7 +176,7 @@ const sleepUnknown = 20 * time.Millisecond
 // awaitAwake waits until it is known whether a container sleeps, and reports whether it runs.
 func (p *Prober) awaitAwake(ctx context.Context, w watch) bool {
 	for w.maySleep && p.cfg.Sleep(w.id, w.sidecar).Unknown {
-		if !wake.After(ctx, sleepUnknown) {
+		if !syncs.After(ctx, sleepUnknown) {
 			return false
 		}
 	}
@@ -208,7 +208,7 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 			}
 			break
 		}
-		if !wake.After(ctx, requery) {
+		if !syncs.After(ctx, requery) {
 			return
 		}
 		p.cfg.Log.Warn("can't read the health check of an image", "object", w.key, "error", err)
@@ -216,7 +216,7 @@ func (p *Prober) watch(ctx context.Context, w watch) {
 	pulse, health := pod.NewPulse(w.container, w.probes, time.Now()), pod.Health{Generation: w.generation}
 	for {
 		probe, at, ok := pulse.Next()
-		if !ok || !wake.After(ctx, time.Until(at)) {
+		if !ok || !syncs.After(ctx, time.Until(at)) {
 			return
 		}
 		err := p.askThawed(ctx, w, probe)
@@ -255,7 +255,7 @@ func (p *Prober) askThawed(ctx context.Context, w watch, probe pod.Probe) error 
 		}
 
 		for p.cfg.Freezes(w.id).IsFrozen() {
-			if !wake.After(ctx, thawPoll) {
+			if !syncs.After(ctx, thawPoll) {
 				return ctx.Err()
 			}
 		}
@@ -299,7 +299,7 @@ func (p *Prober) end(ctx context.Context, w watch, r pod.Report, at time.Time) {
 			break
 		}
 		p.cfg.Log.Warn("can't stop a container whose probe failed", "object", w.key, "error", err)
-		if !wake.After(ctx, condemnAgain) {
+		if !syncs.After(ctx, condemnAgain) {
 			return
 		}
 	}

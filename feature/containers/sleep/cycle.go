@@ -9,9 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/sleep/gate"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -20,7 +19,7 @@ const firstRetry, lastRetry = 250 * time.Millisecond, 10 * time.Second
 
 // runCycles runs one session after the other for a pod, until the context ends.
 func runCycles(ctx context.Context, cfg Config, t *tracker, wakeDependencies func(context.Context, api.Key)) {
-	defer wake.Signal(t.findings)
+	defer syncs.Signal(t.findings)
 	backoff := retry.Backoff{First: firstRetry, Max: lastRetry}
 	for ctx.Err() == nil {
 		current, cancel, setting := t.beginSession()
@@ -38,7 +37,7 @@ func runCycles(ctx context.Context, cfg Config, t *tracker, wakeDependencies fun
 			<-current.Done()
 		default:
 			s.fail(err)
-			wake.After(current, backoff.Next())
+			syncs.After(current, backoff.Next())
 		}
 		cancel()
 	}
@@ -50,7 +49,7 @@ type session struct {
 	tracker *tracker
 	id      string
 	after   time.Duration
-	gate    *gate.Gate
+	gate    *Gate
 
 	wakeDependencies func(context.Context, api.Key)
 }
@@ -59,7 +58,7 @@ type session struct {
 func (s *session) run(ctx context.Context) (err error) {
 	namespace, link := s.cfg.Network(s.id)
 	if s.after == 0 {
-		exists, err := gate.Exists(namespace)
+		exists, err := GateExists(namespace)
 		state := s.tracker.current()
 		untouched := state.Phase == Awake && state.Wakes == 0
 		if errors.Is(err, fs.ErrNotExist) || (err == nil && !exists && untouched) {
@@ -68,7 +67,7 @@ func (s *session) run(ctx context.Context) (err error) {
 		}
 	}
 
-	if s.gate, err = gate.Open(namespace, link); err != nil {
+	if s.gate, err = OpenGate(namespace, link); err != nil {
 		return err
 	}
 	defer s.gate.Close()

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/fanout"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -47,7 +47,7 @@ func (s *Sleeper) WakeDependencies(ctx context.Context, key api.Key) {
 		return // the context or the peer has ended
 	}
 
-	wait := fanout.Start(list, fanout.All, func(d dependency) {
+	wait := syncs.Start(list, syncs.All, func(d dependency) {
 		if err := s.wakeDependency(ctx, d); err != nil {
 			s.cfg.Log.Info("a pod starts although one that it requires may sleep", "object", key, "requires", d.key, "error", err)
 		}

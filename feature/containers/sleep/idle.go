@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // A pod's traffic is looked at ten times in its idle time, within these bounds. It falls asleep at most two looks late.
@@ -49,7 +49,7 @@ func (s *session) look(last traffic) (now traffic, err error) {
 func (s *session) sleepWhenIdle(ctx context.Context) error {
 	var last traffic
 	lastAttempt, lastBusy := time.Now(), time.Now()
-	for wake.After(ctx, min(max(s.after/10, shortestLook), longestLook)) {
+	for syncs.After(ctx, min(max(s.after/10, shortestLook), longestLook)) {
 		now, err := s.look(last)
 		if err != nil {
 			return err

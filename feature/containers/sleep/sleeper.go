@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -71,7 +71,7 @@ func (s *Sleeper) Run(ctx context.Context) error {
 		}
 
 		waiting, cancel := context.WithTimeout(ctx, requery)
-		wake.On(waiting, turned)
+		syncs.Await(waiting, turned)
 		cancel()
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Phase says how far a pod is from serving. A greater one is further.
@@ -105,7 +105,7 @@ func (t *tracker) setPlan(p plan) {
 		t.endSession()
 	}
 	if p.unproven {
-		wake.Signal(t.demand)
+		syncs.Signal(t.demand)
 	}
 	t.plan = p
 }
@@ -147,7 +147,7 @@ func (t *tracker) update(change func(*report)) {
 
 	close(t.reported)
 	t.reported = make(chan struct{})
-	wake.Signal(t.findings)
+	syncs.Signal(t.findings)
 }
 
 // usage returns whether keep holds the pod awake, and how often it has been called.
@@ -189,7 +189,7 @@ func (t *tracker) keep(ctx context.Context, phase Phase) error {
 		t.users--
 	})
 
-	wake.Signal(t.demand)
+	syncs.Signal(t.demand)
 	for {
 		t.mu.Lock()
 		r, reported := t.report, t.reported

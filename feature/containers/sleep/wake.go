@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -162,7 +162,7 @@ func (s *session) await(ctx context.Context, began time.Time, check func() error
 		if waited > slowWake && len(s.gate.Awaited()) > 0 {
 			s.tracker.update(func(r *report) { r.awaits = missing.Error() })
 		}
-		if !wake.After(ctx, min(5*time.Millisecond+waited/50, 100*time.Millisecond)) {
+		if !syncs.After(ctx, min(5*time.Millisecond+waited/50, 100*time.Millisecond)) {
 			return ctx.Err()
 		}
 	}

@@ -8,9 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/feature/containers/kernel/apparmor"
-	"starling.dev/starling/feature/containers/kernel/memory"
-	"starling.dev/starling/feature/containers/kernel/stall"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/sites"
 	"starling.dev/starling/internal/claims"
 	sitekind "starling.dev/starling/kinds/site"
@@ -25,14 +23,14 @@ type Doctor struct {
 	Ports    *Ports
 	Links    *Links
 	Proxy    Proxy
-	AppArmor *apparmor.Loader
+	AppArmor *kernel.AppArmorLoader
 	Names    *standby.Primary
 }
 
 func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 	list, err := d.Kernel.Doctor(ctx, d.Ports.list())
 	out := slices.Concat(d.Links.cloneFindings(), d.Links.withdrawalFindings(),
-		networkFindings(list), namesFindings(d.Names.Failure()), stallFindings(), cgroupFindings(os.DirFS(memory.CgroupRoot)))
+		networkFindings(list), namesFindings(d.Names.Failure()), stallFindings(), cgroupFindings(os.DirFS(kernel.CgroupRoot)))
 	for _, f := range list {
 		if f.Sites {
 			out = append(out, finding.Finding{
@@ -115,7 +113,7 @@ func appArmorFindings(failed error) []finding.Finding {
 
 // cgroupFindings reports a kernel without the memory controller.
 func cgroupFindings(root fs.FS) []finding.Finding {
-	if memory.HasCgroup(root) {
+	if kernel.HasMemoryCgroup(root) {
 		return nil
 	}
 	return []finding.Finding{{
@@ -128,7 +126,7 @@ func cgroupFindings(root fs.FS) []finding.Finding {
 
 // stallFindings reports a kernel that doesn't measure stalls.
 func stallFindings() []finding.Finding {
-	if stall.IsMeasured() {
+	if kernel.MeasuresStalls() {
 		return nil
 	}
 	return []finding.Finding{{

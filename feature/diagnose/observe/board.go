@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle/finding"
 )
 
@@ -98,13 +97,13 @@ func (b *Board) Run(ctx context.Context) error {
 			continue
 		}
 		forwarders.Go(func() {
-			for wake.On(ctx, c.Changed) {
-				wake.Signal(changed)
+			for syncs.Await(ctx, c.Changed) {
+				syncs.Signal(changed)
 			}
 		})
 	}
 
-	for wake.After(ctx, shortestTick) {
+	for syncs.After(ctx, shortestTick) {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -243,7 +242,7 @@ func (b *Board) runChecks(ctx context.Context, self string, fresh *demand) {
 
 	waiting, cancel := context.WithTimeout(ctx, lookPatience)
 	defer cancel()
-	wake.On(waiting, done)
+	syncs.Await(waiting, done)
 }
 
 // Synchronize exchanges findings with all connected machines, without new checks. That shows whose clock is wrong.
@@ -255,14 +254,14 @@ func (b *Board) Synchronize(ctx context.Context) error {
 
 // exchange sends this machine's findings to other machines, and stores theirs.
 func (b *Board) exchange(ctx context.Context, machines []string, fresh *demand) {
-	fanout.Each(machines, atOnce, func(name string) {
+	syncs.Each(machines, atOnce, func(name string) {
 		limited, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 
 		mine := b.report(name)
 		req := &apiv1.ObserveRequest{Mine: mine, Fresh: fresh != nil}
 		if fresh != nil && fresh.about.Name != "" {
-			req.About = wire.KeyTo(fresh.about)
+			req.About = rpc.KeyTo(fresh.about)
 		}
 		theirs, err := b.cfg.Call(limited, name, req)
 		if ctx.Err() == nil {
@@ -316,7 +315,7 @@ func (b *Board) Serve(ctx context.Context, from string, req *apiv1.ObserveReques
 		return nil, err
 	}
 	if req.GetFresh() && !b.cfg.Untrusted(from) { // it could keep the checks running
-		b.runChecks(ctx, self, &demand{wire.KeyOf(req.GetAbout())})
+		b.runChecks(ctx, self, &demand{rpc.KeyOf(req.GetAbout())})
 	}
 	r := b.report(from)
 	r.Findings, r.Connected = append(Report(b.local.stuck(self, b.cfg.Now())), r.Findings...), others

@@ -3,7 +3,7 @@ package observe
 import (
 	"time"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/lifecycle/finding"
 )
@@ -11,7 +11,7 @@ import (
 // decode is the inverse of [Report], for one finding.
 func decode(f *apiv1.Finding) finding.Finding {
 	out := finding.Finding{
-		Object: wire.KeyOf(f.GetObject()), Code: f.GetCode(), Severity: finding.ParseSeverity(f.GetSeverity()), Machine: f.GetMachine(),
+		Object: rpc.KeyOf(f.GetObject()), Code: f.GetCode(), Severity: finding.ParseSeverity(f.GetSeverity()), Machine: f.GetMachine(),
 		Since: timeOf(f.GetSinceMs()), Observed: timeOf(f.GetObservedMs()), Topic: f.GetWhat(), Sentence: f.GetRule(),
 		Remedy: finding.Remedy{Text: f.GetRemedy(), Command: f.GetCommand(), Fix: f.GetFix()}, Figures: f.GetFigures(),
 	}
@@ -23,7 +23,7 @@ func decode(f *apiv1.Finding) finding.Finding {
 func Encode(f finding.Finding) *apiv1.Finding {
 	return &apiv1.Finding{
 		What: f.Object.String(), Rule: f.Sentence, Remedy: f.Remedy.Text, Command: f.Remedy.Command, Fix: f.Remedy.Fix,
-		Object: wire.KeyTo(f.Object),
+		Object: rpc.KeyTo(f.Object),
 		Code:   f.Code, Severity: f.Severity.String(), Machine: f.Machine, Figures: f.EncodeFigures(),
 		SinceMs: millis(f.Since), ObservedMs: millis(f.Observed),
 	}

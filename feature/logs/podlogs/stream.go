@@ -9,7 +9,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/logs"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -118,7 +118,7 @@ func (s *stream) follow(ctx context.Context) error {
 			case <-ctx.Done():
 			}
 		}
-		if !wake.After(ctx, settleFor) {
+		if !syncs.After(ctx, settleFor) {
 			return ctx.Err()
 		}
 

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // notifier is the one inotify instance of a store, since a machine has only few. It is open while there is a watcher.
@@ -150,7 +150,7 @@ func (n *notifier) fire(watch int32) {
 	for w, id := range n.waiting[watch] {
 		w.grown[id] = true
 		delete(w.watches, id)
-		wake.Signal(w.signal)
+		syncs.Signal(w.signal)
 	}
 	delete(n.waiting, watch)
 }

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"starling.dev/starling/feature/logs"
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/netutil"
 )
 
 // otlp posts lines as an ExportLogsServiceRequest of the OpenTelemetry protocol. It encodes the few fields itself, because the
@@ -94,7 +94,7 @@ func (o *otlp) errorOf(answer *http.Response, body []byte) error {
 		return fmt.Errorf("%s; set its credentials with `peer secret set %s Authorization`", status, logs.Shipping)
 	}
 
-	if wait := retryafter.Of(answer.Header, time.Now()); wait > 0 {
+	if wait := netutil.RetryAfter(answer.Header, time.Now()); wait > 0 {
 		return postponed{status, wait}
 	}
 	if code == http.StatusInternalServerError {

@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/feature/logs"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -65,14 +65,14 @@ func (s *sender) run(ctx context.Context) {
 		}
 		if err != nil {
 			s.disconnect()
-			wake.After(ctx, retryDelay(backoff.Next(), err))
+			syncs.After(ctx, retryDelay(backoff.Next(), err))
 			continue
 		}
 
 		backoff.Reset()
 		if !more {
 			s.backlog.await(ctx)
-			wake.After(ctx, gatherFor)
+			syncs.After(ctx, gatherFor)
 		}
 	}
 }

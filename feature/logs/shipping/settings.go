@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/feature/logs"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The entries of the config.
@@ -96,7 +96,7 @@ func newReceiver(entry string, entries, headers map[string]string, machine strin
 	}
 
 	if entry == entrySyslog {
-		return &syslog{address: address, tls: secure, machine: machine, pause: wake.After, lost: lost}, nil
+		return &syslog{address: address, tls: secure, machine: machine, pause: syncs.After, lost: lost}, nil
 	}
 	return newOTLP(address, secure, headers, machine)
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/feature/logs/podlogs"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle/finding"
 )
 
@@ -44,19 +44,19 @@ func (s *Shipper) Configure(entries map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.entries = entries
-	wake.Signal(s.changed)
+	syncs.Signal(s.changed)
 }
 
 // Run ships until the context ends.
 func (s *Shipper) Run(ctx context.Context) error {
-	for running := wake.On(ctx, s.changed); running; {
+	for running := syncs.Await(ctx, s.changed); running; {
 		current, stop := context.WithCancel(ctx)
 		var senders sync.WaitGroup
 		for _, sender := range s.senders() {
 			senders.Go(func() { sender.run(current) })
 		}
 
-		running = wake.On(ctx, s.changed)
+		running = syncs.Await(ctx, s.changed)
 		stop()
 		senders.Wait()
 	}

@@ -22,7 +22,7 @@ import (
 
 	"starling.dev/starling/feature/logs"
 	"starling.dev/starling/feature/logs/logtest"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle/finding"
 )
@@ -41,7 +41,7 @@ func until(t testing.TB, what string, met func() bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for !met() {
-		if !wake.After(ctx, 10*time.Millisecond) {
+		if !syncs.After(ctx, 10*time.Millisecond) {
 			t.Fatalf("gave up waiting until %s", what)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -196,7 +196,7 @@ func (s *syslog) awaitDelivery(ctx context.Context) error {
 		if queued == 0 {
 			break
 		}
-		wake.After(ctx, backoff.Next())
+		syncs.After(ctx, backoff.Next())
 	}
 	return err
 }

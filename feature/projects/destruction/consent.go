@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 )
 
 // Consent records a person's agreement. The zero value destroys nothing outside of forks.
@@ -17,11 +17,11 @@ type Consent struct {
 }
 
 // MayErase fails if the consent shortens the day of an object's data, and the caller may not do so.
-func (c Consent) MayErase(caller access.Caller, key api.Key) *api.Error {
+func (c Consent) MayErase(caller auth.Caller, key api.Key) *api.Error {
 	if !c.Now {
 		return nil
 	}
-	return caller.May(access.NeedFor(access.Erase, key))
+	return caller.May(auth.NeedFor(auth.Erase, key))
 }
 
 // Require fails unless there are no losses, or the person has agreed to them.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/project/fork"
@@ -14,7 +14,7 @@ import (
 
 // MayDiscard fails unless the consent covers some data of a volume, and no volume depends on that.
 func (c Consent) MayDiscard(core *peer.Core, data *apiv1.VolumeData) *api.Error {
-	key, name := wire.KeyOf(data.GetKey()), data.GetMachine()+"/"+data.GetName()
+	key, name := rpc.KeyOf(data.GetKey()), data.GetMachine()+"/"+data.GetName()
 	machine, known := core.Cluster(nil).Object(api.Key{Kind: "Machine", Name: data.GetMachine()})
 	switch {
 	case !record.Role(data.GetRole()).IsUnused():

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/kinds/volume"
@@ -27,7 +27,7 @@ func DeletesData(e peer.Edit) bool { return e.Deletes() && peer.HoldsData(e.Key)
 
 // Limit returns the edits without the deletions that need a name, and with the erasures that the consent asks for. The notes name
 // what stays.
-func (r Request) Limit(c *peer.Core, caller access.Caller) (edits []peer.Edit, notes []string, _ *api.Error) {
+func (r Request) Limit(c *peer.Core, caller auth.Caller) (edits []peer.Edit, notes []string, _ *api.Error) {
 	for _, e := range r.Edits {
 		switch {
 		case !DeletesData(e):

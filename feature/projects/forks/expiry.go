@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/projects/forks/confine"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
@@ -29,9 +29,9 @@ type Expiry struct {
 // Run runs rounds until the context ends. While no fork has an end, it waits for the core's next turn.
 func (e Expiry) Run(ctx context.Context, turned func() <-chan struct{}) error {
 	const pause = 5 * time.Second
-	for wake.After(ctx, pause) {
+	for syncs.After(ctx, pause) {
 		next := turned()
-		if !e.round(ctx) && !wake.On(ctx, next) {
+		if !e.round(ctx) && !syncs.Await(ctx, next) {
 			break
 		}
 	}

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
-	"starling.dev/starling/feature/auth/trail"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/feature/projects/snapshots"
@@ -33,8 +32,8 @@ type Forker struct {
 	Writer     Writer
 	Snapshots  snapshots.Taker
 	Vault      *vault.Follower
-	Privileges *access.Privileges
-	Trail      *trail.Trail
+	Privileges *auth.Privileges
+	Trail      *auth.Trail
 }
 
 // draft is a fork's change set without its data.
@@ -84,7 +83,7 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 
 	// 3. Copy the data.
 	if err := f.Trail.Before(ctx, audit.Of("fork", fork.Key(req.GetSource()), detailOf(req))); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	taken, marks, err := copier.Take(ctx, rollback.Plan{Takes: d.takes}, "fork-")
 	if err != nil {
@@ -109,9 +108,9 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 }
 
 func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err error) {
-	caller := access.CallerOf(ctx)
+	caller := auth.CallerOf(ctx)
 	if fault := cmp.Or(checkRequest(req), mayAsk(caller, req)); fault != nil {
-		return d, wire.Error(fault)
+		return d, rpc.Error(fault)
 	}
 
 	var source project
@@ -123,7 +122,7 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 		return source.mayCopy(caller, f.Privileges, c)
 	})
 	if err == nil {
-		err = wire.Error(source.reveal(ctx, f.Vault))
+		err = rpc.Error(source.reveal(ctx, f.Vault))
 	}
 	if err != nil {
 		return d, err
@@ -169,12 +168,12 @@ func checkRequest(req *apiv1.ForkRequest) *api.Error {
 }
 
 // mayAsk returns an error unless a caller may have the source's secrets and data in the fork, and open the fork as the request says.
-func mayAsk(caller access.Caller, req *apiv1.ForkRequest) *api.Error {
+func mayAsk(caller auth.Caller, req *apiv1.ForkRequest) *api.Error {
 	const because = "a fork gets the secrets and the data of its source"
-	needs := []access.Need{
-		{Right: access.Change, Namespace: req.GetName()},
-		{Right: access.Reveal, Namespace: req.GetSource(), Because: because},
-		{Right: access.Enter, Namespace: req.GetSource(), Because: because},
+	needs := []auth.Need{
+		{Right: auth.Change, Namespace: req.GetName()},
+		{Right: auth.Reveal, Namespace: req.GetSource(), Because: because},
+		{Right: auth.Enter, Namespace: req.GetSource(), Because: because},
 	}
 	if req.GetPublic() || slices.ContainsFunc(req.GetAllow(), func(text string) bool { return text != none }) {
 		needs = append(needs, opening(req.GetSource(), "--allow and --public take"))
@@ -183,8 +182,8 @@ func mayAsk(caller access.Caller, req *apiv1.ForkRequest) *api.Error {
 }
 
 // opening returns the right that it takes to let out a source's secrets and data. Its reason begins with action.
-func opening(source, action string) access.Need {
-	return access.Need{Right: access.Grant, Namespace: source, Because: action + " an admin of the fork's source"}
+func opening(source, action string) auth.Need {
+	return auth.Need{Right: auth.Grant, Namespace: source, Because: action + " an admin of the fork's source"}
 }
 
 func (d draft) set(req *apiv1.ForkRequest) Change {
@@ -234,7 +233,7 @@ func (f Forker) copier(req *apiv1.ForkRequest) snapshots.Taker {
 		return own.TakeOn(ctx, machine, take)
 	}
 	copier.DiscardOn = func(ctx context.Context, d *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
-		d.Key = wire.KeyTo(volume.Key(req.GetName(), d.GetKey().GetName()))
+		d.Key = rpc.KeyTo(volume.Key(req.GetName(), d.GetKey().GetName()))
 		return own.DiscardOn(ctx, d)
 	}
 	return copier
@@ -243,8 +242,8 @@ func (f Forker) copier(req *apiv1.ForkRequest) snapshots.Taker {
 // password returns that of a fork's sites, or "". A token gets none, since its output may end up in the log of a CI job.
 func (f Forker) password(ctx context.Context, settings fork.Fork) string {
 	key := secret.Key(settings.Name, fork.LoginSecret)
-	caller := access.CallerOf(ctx)
-	if caller.User.IsToken() || access.IsPod(caller.User) || settings.Public || len(settings.Hosts) == 0 {
+	caller := auth.CallerOf(ctx)
+	if caller.User.IsToken() || auth.IsPod(caller.User) || settings.Public || len(settings.Hosts) == 0 {
 		return ""
 	}
 

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/project/fork"
@@ -22,8 +22,8 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 	out = &apiv1.ForkResponse{}
 	var settings fork.Fork
 	err = f.Read(ctx, func(c *peer.Core) *api.Error {
-		caller := access.CallerOf(ctx)
-		if fault := caller.May(access.Need{Right: access.Change, Namespace: req.GetName()}); fault != nil {
+		caller := auth.CallerOf(ctx)
+		if fault := caller.May(auth.Need{Right: auth.Change, Namespace: req.GetName()}); fault != nil {
 			return fault
 		}
 
@@ -48,7 +48,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 		return out, err
 	}
 	if err := f.Trail.Before(ctx, audit.Of("fork", fork.Key(settings.Source), "lift the fence of "+settings.Name)); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	out.Applied, err = f.Writer.write(ctx, set)
 	return out, err

@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/pod"
@@ -79,7 +79,7 @@ func pinImages(c *peer.Core, o *lifecycle.Object, spec api.Fields) {
 }
 
 // mayCopy returns an error if a secret or a volume is shared with a privileged pod, and the caller lacks that right.
-func (p project) mayCopy(caller access.Caller, privileges *access.Privileges, c *peer.Core) *api.Error {
+func (p project) mayCopy(caller auth.Caller, privileges *auth.Privileges, c *peer.Core) *api.Error {
 	for _, key := range p.keys() {
 		if !secret.Is(key) && !volume.Is(key) {
 			continue

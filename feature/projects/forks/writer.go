@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/projects/forks/confine"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
 )
@@ -48,7 +48,7 @@ func (w Writer) write(ctx context.Context, c Change) (*apiv1.ApplyResponse, erro
 	if !w.spreads(ctx, []api.Key{fork.Key(c.Fork)}) {
 		const format = "the change is written, but the voters have not confirmed it, so %s may still be deleted with its data at %s. " +
 			"Try again when they are reachable"
-		return out, wire.Error(api.Errorf(api.NotInForce, format, c.Fork, c.OldEnd.UTC().Format(time.RFC3339)))
+		return out, rpc.Error(api.Errorf(api.NotInForce, format, c.Fork, c.OldEnd.UTC().Format(time.RFC3339)))
 	}
 	if time.Until(c.OldEnd) < nearEnd {
 		const format = "its earlier end was near, so %s may still be deleted with its data, by a voter whose clock is ahead; " +
@@ -61,7 +61,7 @@ func (w Writer) write(ctx context.Context, c Change) (*apiv1.ApplyResponse, erro
 // commitAgreed commits a change set if a majority of the voters has the fork's present settings.
 func (w Writer) commitAgreed(ctx context.Context, c Change) (*apiv1.ApplyResponse, error) {
 	if !w.spreads(ctx, []api.Key{fork.Key(c.Fork)}) {
-		return nil, wire.Error(api.Errorf(api.NoMajority, "the end of a fork is up to the voters, but too few of them answer, or agree "+
+		return nil, rpc.Error(api.Errorf(api.NoMajority, "the end of a fork is up to the voters, but too few of them answer, or agree "+
 			"on its settings; nothing was changed. Try again when they are reachable"))
 	}
 	return w.Commit(ctx, c)
@@ -73,7 +73,7 @@ func (w Writer) spreads(ctx context.Context, keys []api.Key) bool {
 	waiting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for w.Confirm(ctx, keys) != nil { // a round may take longer, since it waits for a dead voter
-		if !wake.After(waiting, pause) {
+		if !syncs.After(waiting, pause) {
 			return false
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/admit"
-	"starling.dev/starling/peer/admit/revisions"
 )
 
 // Change is the change set that carries out a rollback of specs.
@@ -110,7 +109,7 @@ func undoOne(key api.Key, o *crdt.Object, to string) (peer.Edit, string, *api.Er
 	if to != "" {
 		var err error
 		if revs, err = o.ParseRev(to); err != nil {
-			return peer.Edit{}, "", revisions.NameFault(key, o, to, err)
+			return peer.Edit{}, "", admit.NameFault(key, o, to, err)
 		}
 	}
 	if len(revs) == 0 {

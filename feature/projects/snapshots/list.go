@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/peer"
@@ -29,8 +29,8 @@ func AddToHistory(ctx context.Context, c *peer.Core, entries []*apiv1.HistoryEnt
 	bySet := map[string][]*apiv1.Key{}
 	for _, p := range rollback.Points(c) {
 		for _, s := range p.Snapshots {
-			if access.CallerOf(ctx).Has(access.NeedFor(access.Read, s.Volume)) {
-				bySet[p.Set] = append(bySet[p.Set], wire.KeyTo(s.Volume))
+			if auth.CallerOf(ctx).Has(auth.NeedFor(auth.Read, s.Volume)) {
+				bySet[p.Set] = append(bySet[p.Set], rpc.KeyTo(s.Volume))
 			}
 		}
 	}

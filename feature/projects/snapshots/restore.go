@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/peer"
@@ -22,7 +22,7 @@ import (
 // Restorer plans the rollback of change sets together with their data.
 type Restorer struct {
 	Read       sources.Read
-	Privileges *access.Privileges
+	Privileges *auth.Privileges
 	// Volumes lists the data of all reachable machines.
 	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
 }
@@ -30,7 +30,7 @@ type Restorer struct {
 // Plan returns the change that restores the specs and the data from before a change set with snapshots, and its description.
 func (r Restorer) Plan(ctx context.Context, req *apiv1.RollbackRequest) (rollback.Change, *apiv1.RollbackWithDataResponse, error) {
 	if len(req.GetOnly()) > 0 {
-		return rollback.Change{}, nil, wire.Error(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
+		return rollback.Change{}, nil, rpc.Error(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
 	}
 	data, err := r.Volumes(ctx, &apiv1.VolumesRequest{}) // first, since it takes long, and the edits must be fresh
 	if err != nil {
@@ -46,7 +46,7 @@ func (r Restorer) Plan(ctx context.Context, req *apiv1.RollbackRequest) (rollbac
 		}
 		restore, fault = rollback.WithData(c, point, rand.Text(), now)
 		restore.Edits = rollback.WithVersions(c, restore.Edits)
-		return cmp.Or(fault, r.Privileges.MayWrite(access.CallerOf(ctx), c, restore.Edits))
+		return cmp.Or(fault, r.Privileges.MayWrite(auth.CallerOf(ctx), c, restore.Edits))
 	})
 	if err != nil {
 		return rollback.Change{}, nil, err
@@ -56,17 +56,17 @@ func (r Restorer) Plan(ctx context.Context, req *apiv1.RollbackRequest) (rollbac
 	change.Edits, change.Warnings = rollback.AsUndo(restore.Edits)
 	out := restoreTo(point, restore, now)
 	out.Snapshots, err = locateSnapshots(point, data)
-	return change, out, wire.Error(err)
+	return change, out, rpc.Error(err)
 }
 
 // findPoint returns the point that a request names. It fails unless the caller may change its volumes.
 func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p rollback.Point, fault *api.Error) {
-	caller := access.CallerOf(ctx)
-	switch key := wire.KeyOf(req.GetKey()); {
+	caller := auth.CallerOf(ctx)
+	switch key := rpc.KeyOf(req.GetKey()); {
 	case req.GetChangeSet() != "":
 		p, fault = rollback.FindSet(c, req.GetChangeSet())
-	case !caller.Has(access.NeedFor(access.Change, key)):
-		fault = caller.May(access.NeedFor(access.Change, key))
+	case !caller.Has(auth.NeedFor(auth.Change, key)):
+		fault = caller.May(auth.NeedFor(auth.Change, key))
 	case key.Kind == "" && req.GetTo() != "":
 		p, fault = projects.PointAfter(c, key.Namespace, req.GetTo())
 	default:
@@ -74,7 +74,7 @@ func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p
 	}
 
 	for _, s := range p.Snapshots {
-		fault = cmp.Or(fault, caller.May(access.NeedFor(access.Change, s.Volume)))
+		fault = cmp.Or(fault, caller.May(auth.NeedFor(auth.Change, s.Volume)))
 	}
 	return p, fault
 }
@@ -83,14 +83,14 @@ func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.Rollb
 	out := &apiv1.RollbackWithDataResponse{ChangeSet: p.Set, NowMs: now.UnixMilli(), Warnings: r.Warnings}
 	specs, _ := rollback.AsUndo(r.Specs)
 	for _, e := range specs {
-		spec := &apiv1.Outcome{Key: wire.KeyTo(e.Key), Result: "changed", Rev: fmt.Sprint(e.Restores)}
+		spec := &apiv1.Outcome{Key: rpc.KeyTo(e.Key), Result: "changed", Rev: fmt.Sprint(e.Restores)}
 		if e.Kind == peer.EditDelete {
 			spec.Result, spec.Rev = "deleted", ""
 		}
 		out.Specs = append(out.Specs, spec)
 	}
 	for _, key := range r.Halted {
-		out.Halted = append(out.Halted, wire.KeyTo(key))
+		out.Halted = append(out.Halted, rpc.KeyTo(key))
 	}
 	return out
 }
@@ -99,12 +99,12 @@ func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.Rollb
 func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv1.VolumeSnapshot, err error) {
 	for _, s := range p.Snapshots {
 		i := slices.IndexFunc(all.GetData(), func(d *apiv1.VolumeData) bool {
-			return wire.KeyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == s.Set
+			return rpc.KeyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == s.Set
 		})
 		switch {
 		case i >= 0:
 			name := all.GetData()[i].GetName()
-			list = append(list, &apiv1.VolumeSnapshot{Key: wire.KeyTo(s.Volume), Machine: s.Machine, Name: name, TimeMs: s.Time.UnixMilli()})
+			list = append(list, &apiv1.VolumeSnapshot{Key: rpc.KeyTo(s.Volume), Machine: s.Machine, Name: name, TimeMs: s.Time.UnixMilli()})
 		case slices.Contains(all.GetView().GetUnreachable(), s.Machine):
 			return nil, api.Errorf(api.MachineUnreachable, "the snapshot of %s is on %s, which can't be reached; nothing was changed",
 				s.Volume, s.Machine)

@@ -10,12 +10,11 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
-	"starling.dev/starling/api/rpc/wire"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/projects/rollback"
-	"starling.dev/starling/internal/fanout"
 	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 )
 
@@ -36,15 +35,15 @@ type Taker struct {
 
 // each calls the home of each volume, all at once. It returns the answers in the order of the volumes, with errors as problems.
 func (t Taker) each(ctx context.Context, p rollback.Plan, tag string) []*apiv1.VolumeSnapshot {
-	return fanout.Map(p.Takes, fanout.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
+	return syncs.Map(p.Takes, syncs.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
 		answer := &apiv1.VolumeSnapshot{Problem: v.Busy}
 		if answer.Problem == "" {
-			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: wire.KeyTo(v.Volume), Tag: v.Tag(tag)})
+			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: rpc.KeyTo(v.Volume), Tag: v.Tag(tag)})
 		}
 		if v.Retries != "" {
 			answer.Evicts = "" // the home has assumed a first attempt
 		}
-		answer.Key, answer.Machine = wire.KeyTo(v.Volume), v.Machine
+		answer.Key, answer.Machine = rpc.KeyTo(v.Volume), v.Machine
 		return answer
 	})
 }
@@ -115,7 +114,7 @@ func (t Taker) Failed(list []*apiv1.VolumeSnapshot) error {
 	var problems []string
 	for _, s := range list {
 		if s.GetProblem() != "" {
-			problems = append(problems, fmt.Sprintf(failure, wire.KeyOf(s.GetKey()), s.GetMachine(), s.GetProblem()))
+			problems = append(problems, fmt.Sprintf(failure, rpc.KeyOf(s.GetKey()), s.GetMachine(), s.GetProblem()))
 		}
 	}
 	if len(problems) == 0 {
@@ -123,7 +122,7 @@ func (t Taker) Failed(list []*apiv1.VolumeSnapshot) error {
 	}
 	const remedy = "Nothing was changed. `peer volume discard --now` makes room. " +
 		"To go on without snapshots, apply or deploy with --snapshot=false"
-	return wire.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), cmp.Or(t.Remedy, remedy)))
+	return rpc.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), cmp.Or(t.Remedy, remedy)))
 }
 
 // Discard erases the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the

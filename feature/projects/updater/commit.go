@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/projects"
-	"starling.dev/starling/internal/fanout"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
@@ -43,8 +43,8 @@ func (v Voters) Confirm(ctx context.Context, keys []api.Key) error {
 		return err
 	}
 
-	agreed := fanout.Map(keys, fanout.All, func(key api.Key) bool {
-		revisions := fanout.Map(all, fanout.All, func(machine string) string { return v.revisionOn(ctx, machine, key) })
+	agreed := syncs.Map(keys, syncs.All, func(key api.Key) bool {
+		revisions := syncs.Map(all, syncs.All, func(machine string) string { return v.revisionOn(ctx, machine, key) })
 		return agree(v.revisionOn(ctx, self, key), revisions)
 	})
 	if i := slices.Index(agreed, false); i >= 0 {
@@ -65,7 +65,7 @@ func (v Voters) revisionOn(ctx context.Context, machine string, key api.Key) str
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 
-	got, err := v.StatusOn(ctx, machine, &apiv1.StatusRequest{Key: wire.KeyTo(key)})
+	got, err := v.StatusOn(ctx, machine, &apiv1.StatusRequest{Key: rpc.KeyTo(key)})
 	if err != nil || len(got.GetObjects()) == 0 {
 		return ""
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds/job"
@@ -176,7 +176,7 @@ func (u *Updater) obstacleTo(c *peer.Core, key api.Key, jobs []*lifecycle.Object
 		}
 	}
 
-	editor := access.Behind(s.editor(), c.Trust().Users())
+	editor := auth.Behind(s.editor(), c.Trust().Users())
 	isBarred := func(key api.Key) bool { return u.privileges.MayReach(editor, c, key) != nil }
 	for _, other := range concerned {
 		if other.Namespace != key.Namespace { // the author of spec.update may have no rights there

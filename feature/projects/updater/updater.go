@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects"
-	"starling.dev/starling/internal/keyed"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
@@ -30,9 +29,9 @@ type Updater struct {
 	cfg  Config
 	tags *tags
 	// privileges is used only in the core's turns.
-	privileges access.Privileges
+	privileges auth.Privileges
 	// writing has a lock for each project, so that its updates see each other's snapshots.
-	writing keyed.Mutex
+	writing syncs.KeyedMutex
 
 	mu     sync.Mutex         // guards memory, and the fields busy and found of its values
 	memory map[string]*memory // by the identity of the deployment
@@ -59,9 +58,9 @@ func (u *Updater) Run(ctx context.Context, turned func() <-chan struct{}) error 
 	var steps sync.WaitGroup
 	defer steps.Wait()
 
-	for wake.After(ctx, pause) {
+	for syncs.After(ctx, pause) {
 		next := turned()
-		if !u.Round(ctx, steps.Go) && !wake.On(ctx, next) {
+		if !u.Round(ctx, steps.Go) && !syncs.Await(ctx, next) {
 			break
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -39,7 +39,7 @@ func (a *authority) RoundTrip(r *http.Request) (*http.Response, error) {
 
 	answer, err := a.next.RoundTrip(r)
 	if err == nil && (answer.StatusCode == http.StatusTooManyRequests || answer.StatusCode == http.StatusServiceUnavailable) {
-		a.wait.Store(int64(retryafter.Of(answer.Header, time.Now())))
+		a.wait.Store(int64(netutil.RetryAfter(answer.Header, time.Now())))
 	}
 
 	return answer, err

@@ -11,8 +11,7 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/fanout"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -39,8 +38,8 @@ func (s httpSolver) present(ctx context.Context, challenges []protocol.Challenge
 
 	ctx, cancel := context.WithTimeout(ctx, spreadTime)
 	defer cancel()
-	fanout.Each(s.Servers(), fanout.All, func(server netip.AddrPort) {
-		for !answers(ctx, server, c) && wake.After(ctx, 100*time.Millisecond) {
+	syncs.Each(s.Servers(), syncs.All, func(server netip.AddrPort) {
+		for !answers(ctx, server, c) && syncs.After(ctx, 100*time.Millisecond) {
 		}
 	})
 

@@ -17,8 +17,8 @@ import (
 	"github.com/GehirnInc/crypt/apr1_crypt"
 	"golang.org/x/crypto/bcrypt"
 
-	"starling.dev/starling/internal/keyed"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/site/routing"
 )
 
@@ -34,7 +34,7 @@ type passwords struct {
 	// hashing holds a token during each slow check, so that a flood of guesses takes one core at most.
 	hashing chan struct{}
 	// turns lets only one check of each source wait for that token, so that a flood delays others by one check.
-	turns keyed.Mutex
+	turns syncs.KeyedMutex
 
 	mu      sync.Mutex
 	correct map[[sha256.Size]byte]bool // by the digest of hash and password
@@ -88,7 +88,7 @@ func (p *passwords) matches(ctx context.Context, client netip.Addr, stored, pass
 		return true
 	}
 
-	unlock, err := p.turns.Lock(ctx, lobby.SourceOf(client).String())
+	unlock, err := p.turns.Lock(ctx, netutil.SourceOf(client).String())
 	if err != nil {
 		return false
 	}

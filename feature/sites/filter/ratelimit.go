@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/kinds/site/routing"
 )
 
@@ -31,7 +31,7 @@ type limiter struct {
 
 // admit counts a request, or refuses it.
 func (l *limiter) admit(w http.ResponseWriter, limit *routing.RateLimit, v Visit) (ok bool) {
-	b := bucket{*limit, lobby.SourceOf(v.Client)}
+	b := bucket{*limit, netutil.SourceOf(v.Client)}
 	if v.FromPod {
 		b.client = netip.PrefixFrom(v.Client, v.Client.BitLen())
 	}

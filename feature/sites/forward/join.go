@@ -14,7 +14,7 @@ const halfOpenTime = 2 * time.Minute
 // Join copies bytes in both directions until the backend ends, or either breaks off. It reads through fromClient and fromBackend, which
 // may hold buffered bytes. The caller must then close both connections.
 //
-// Unlike package splice, it treats the two ends differently: a client is a stranger, and must not keep a pair open on its own.
+// Unlike netutil.Splice, it treats the two ends differently: a client is a stranger, and must not keep a pair open on its own.
 func Join(fromClient io.Reader, client io.Writer, backend net.Conn, fromBackend io.Reader) {
 	rest := &halfOpen{from: fromBackend, backend: backend}
 	go func() {

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/sites/traffic"
 	"starling.dev/starling/feature/telemetry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
@@ -67,7 +67,7 @@ func (a *Advisor) Run(ctx context.Context) error {
 
 		a.records = nil // a decision needs rounds without a gap
 		a.setFound(nil)
-		if (err == nil && !wake.On(ctx, turned)) || !wake.After(ctx, pauseAfter) {
+		if (err == nil && !syncs.Await(ctx, turned)) || !syncs.After(ctx, pauseAfter) {
 			return nil
 		}
 	}
@@ -84,7 +84,7 @@ func (a *Advisor) round(ctx context.Context, list []subject) error {
 	if err != nil {
 		return err
 	}
-	if !wake.On(ctx, over) {
+	if !syncs.Await(ctx, over) {
 		return ctx.Err()
 	}
 
@@ -119,7 +119,7 @@ func (a *Advisor) recordsOf(ctx context.Context, list []subject) (map[string]rec
 	req := &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds()}
 	for _, s := range list {
 		if s.trial.ID != "" && s.trial != a.records[s.id].trial {
-			req.RequestsOf = append(req.RequestsOf, wire.KeyTo(s.key))
+			req.RequestsOf = append(req.RequestsOf, rpc.KeyTo(s.key))
 		}
 	}
 
@@ -147,7 +147,7 @@ func (a *Advisor) recordsOf(ctx context.Context, list []subject) (map[string]rec
 func requestFor(list []subject) *apiv1.MeasureRequest {
 	req := &apiv1.MeasureRequest{WindowMs: window.Milliseconds(), Wait: true}
 	for _, s := range list {
-		req.RequestsOf = append(req.RequestsOf, wire.KeyTo(s.key))
+		req.RequestsOf = append(req.RequestsOf, rpc.KeyTo(s.key))
 		if s.scale.ByCPU && !slices.Contains(req.CpuIn, s.key.Namespace) {
 			req.CpuIn = append(req.CpuIn, s.key.Namespace)
 		}

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/sites/traffic"
 	"starling.dev/starling/feature/telemetry"
@@ -101,7 +101,7 @@ func podKey(name string) api.Key { return api.Key{Kind: "Pod", Namespace: "defau
 
 func TestLoadByCPU(t *testing.T) {
 	uses := func(name string) *apiv1.ContainerUsage {
-		return &apiv1.ContainerUsage{Key: wire.KeyTo(podKey(name)), CpuMilli: 300}
+		return &apiv1.ContainerUsage{Key: rpc.KeyTo(podKey(name)), CpuMilli: 300}
 	}
 	result := telemetry.Result{Missing: map[string]string{"m3": "is away"}, Answers: map[string]*apiv1.Measurements{
 		"m1": {Containers: []*apiv1.ContainerUsage{uses("busy"), uses("starting")}},

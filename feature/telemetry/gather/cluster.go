@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/telemetry"
-	"starling.dev/starling/internal/fanout"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
@@ -74,7 +74,7 @@ func (g Cluster) gather(ctx context.Context, req *apiv1.MeasureRequest, only str
 		result.Answers[machine] = answer
 		delete(result.Missing, machine)
 	}
-	wait := fanout.Start(slices.Collect(maps.Keys(clients)), fanout.All, func(machine string) { ask(machine, clients[machine].Measure) })
+	wait := syncs.Start(slices.Collect(maps.Keys(clients)), syncs.All, func(machine string) { ask(machine, clients[machine].Measure) })
 	ask(self, g.Local.Measure)
 	wait()
 	return result, ctx.Err()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/sites/traffic"
@@ -24,7 +24,7 @@ func TestFailingRuntimeHidesNoRequests(t *testing.T) {
 	}
 
 	s := Local{Runtime: unmeasurable{}, Traffic: recorder}
-	req := &apiv1.MeasureRequest{Wait: true, CpuIn: []string{"default"}, RequestsOf: []*apiv1.Key{wire.KeyTo(shop)}}
+	req := &apiv1.MeasureRequest{Wait: true, CpuIn: []string{"default"}, RequestsOf: []*apiv1.Key{rpc.KeyTo(shop)}}
 	got, err := s.Measure(t.Context(), req)
 	if len(got.GetRequests()) != 1 || got.GetCpuError() != "no cgroup" {
 		t.Errorf("got %v, %v", got, err)

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/sites/traffic"
 	"starling.dev/starling/feature/telemetry"
 	"starling.dev/starling/feature/telemetry/usage"
 	"starling.dev/starling/internal/printable"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
 )
@@ -46,7 +46,7 @@ func (l Local) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1.M
 	if req.GetWait() {
 		over := time.After(window) // also if the runtime fails at once
 		out.Containers, out.CpuError = l.usageIn(ctx, req.GetCpuIn(), window)
-		if !wake.On(ctx, over) {
+		if !syncs.Await(ctx, over) {
 			return nil, ctx.Err()
 		}
 	}
@@ -55,7 +55,7 @@ func (l Local) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1.M
 		counts, covered := l.Traffic.Recent(time.Now().Add(-window))
 		out.WindowMs = covered.Milliseconds()
 		for series, c := range counts {
-			if slices.ContainsFunc(req.GetRequestsOf(), func(k *apiv1.Key) bool { return wire.KeyOf(k) == series.Of }) {
+			if slices.ContainsFunc(req.GetRequestsOf(), func(k *apiv1.Key) bool { return rpc.KeyOf(k) == series.Of }) {
 				out.Requests = append(out.Requests, telemetry.Encode(series, c))
 			}
 		}
@@ -69,7 +69,7 @@ func (l Local) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1.M
 	if err := l.Read(ctx, func(c *peer.Core) *api.Error { self = c.Self().Name; return nil }); err != nil {
 		return nil, err
 	}
-	added, cursor := l.Accesses.Since(wire.KeyOf(req.GetAccessLogOf()), max(req.GetCursors()[self], 0))
+	added, cursor := l.Accesses.Since(rpc.KeyOf(req.GetAccessLogOf()), max(req.GetCursors()[self], 0))
 	out.Skipped, out.Cursor = added.Skipped, cursor
 	for _, a := range added.Entries {
 		out.Accesses = append(out.Accesses, &apiv1.LogLine{TimeNs: a.At.UnixNano(), Line: []byte(a.String())})
@@ -104,9 +104,9 @@ func (l Local) ownHistory(ctx context.Context, q *apiv1.HistoryQuery) (*apiv1.Me
 		return &apiv1.Measurements{HasHistory: true}, nil
 	}
 	if _, err := l.Meter.Current(ctx); err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 
 	share, err := telemetry.Share(ctx, l.Meter.History(), q)
-	return &apiv1.Measurements{History: share, HasHistory: true}, wire.Error(err)
+	return &apiv1.Measurements{History: share, HasHistory: true}, rpc.Error(err)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/telemetry"
 	"starling.dev/starling/feature/telemetry/history"
@@ -17,7 +17,7 @@ import (
 
 // Series returns the history of an object, summed over the machines that answer. readsAll says that the caller may read all namespaces.
 func (g Cluster) Series(ctx context.Context, req *apiv1.SeriesRequest, readsAll bool) (*apiv1.SeriesResponse, error) {
-	key, now := wire.KeyOf(req.GetKey()), time.Now()
+	key, now := rpc.KeyOf(req.GetKey()), time.Now()
 	since := now.Add(-time.Hour)
 	if req.GetSinceMs() != 0 {
 		since = time.UnixMilli(req.GetSinceMs())

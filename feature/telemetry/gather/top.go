@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/kinds/volume/record"
@@ -25,7 +25,7 @@ func completeTop(out *apiv1.TopResponse, self string, here []*apiv1.ContainerUsa
 	slices.SortFunc(out.Machines, func(a, b *apiv1.MachineUsage) int { return cmp.Compare(a.GetMachine(), b.GetMachine()) })
 	out.Containers = append(out.Containers, here...)
 	slices.SortFunc(out.Containers, func(a, b *apiv1.ContainerUsage) int {
-		return cmp.Or(wire.KeyOf(a.GetKey()).Compare(wire.KeyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
+		return cmp.Or(rpc.KeyOf(a.GetKey()).Compare(rpc.KeyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
 	})
 }
 
@@ -47,7 +47,7 @@ func (g Cluster) Top(ctx context.Context, req *apiv1.TopRequest, alone bool) (*a
 	here, machine, err := g.Local.Usage(ctx, time.Duration(req.GetWindowMs())*time.Millisecond)
 	done()
 	if err != nil {
-		return nil, wire.Error(err)
+		return nil, rpc.Error(err)
 	}
 	out.Containers, err = sources.WithoutFalseClaims(ctx, g.Read, g.Untrusted, out.Containers,
 		func(*apiv1.ContainerUsage) bool { return true })

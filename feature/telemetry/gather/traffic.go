@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/sites/traffic"
 	"starling.dev/starling/feature/telemetry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -42,7 +42,7 @@ func (g Cluster) Traffic(ctx context.Context, key api.Key) (*apiv1.Traffic, erro
 		return nil, err
 	}
 
-	result, err := g.Gather(ctx, &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds(), RequestsOf: []*apiv1.Key{wire.KeyTo(key)}})
+	result, err := g.Gather(ctx, &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds(), RequestsOf: []*apiv1.Key{rpc.KeyTo(key)}})
 	if err != nil {
 		return nil, err
 	}
@@ -54,9 +54,9 @@ func (g Cluster) Traffic(ctx context.Context, key api.Key) (*apiv1.Traffic, erro
 
 // SendAccessLog sends the requests of a site on all machines, in the order of their times.
 func (g Cluster) SendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep *regexp.Regexp, send func(*apiv1.LogLine) error) error {
-	key := wire.KeyOf(req.GetKey())
+	key := rpc.KeyOf(req.GetKey())
 	if req.GetPrevious() || req.GetContainer() != "" {
-		return wire.Error(api.Errorf(api.Invalid, "%s has no containers; leave out --previous and --container to see its requests", key))
+		return rpc.Error(api.Errorf(api.Invalid, "%s has no containers; leave out --previous and --container to see its requests", key))
 	}
 
 	reader := telemetry.AccessReader{Since: time.UnixMilli(req.GetSinceMs()), Tail: int(req.GetTail()), Grep: grep}
@@ -78,7 +78,7 @@ func (g Cluster) SendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep
 				return err
 			}
 		}
-		if !req.GetFollow() || !wake.After(ctx, followEvery) || !g.IsSite(ctx, key) {
+		if !req.GetFollow() || !syncs.After(ctx, followEvery) || !g.IsSite(ctx, key) {
 			return nil
 		}
 	}

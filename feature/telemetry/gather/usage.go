@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/telemetry/usage"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The time over which processor use is measured: by default, and at most.
@@ -43,7 +43,7 @@ func (l Local) Usage(ctx context.Context, window time.Duration) ([]*apiv1.Contai
 	if err != nil {
 		return nil, nil, err
 	}
-	if !wake.After(ctx, min(window, MaxWindow)) {
+	if !syncs.After(ctx, min(window, MaxWindow)) {
 		return nil, nil, ctx.Err()
 	}
 	passed := time.Since(began) // from the beginning of one reading to that of the other
@@ -54,8 +54,8 @@ func (l Local) Usage(ctx context.Context, window time.Duration) ([]*apiv1.Contai
 
 	list := rates(before.containers, after.containers, passed)
 	for _, u := range list {
-		if earlier, known := before.links[wire.KeyOf(u.GetKey())]; known {
-			link := after.links[wire.KeyOf(u.GetKey())].Since(earlier)
+		if earlier, known := before.links[rpc.KeyOf(u.GetKey())]; known {
+			link := after.links[rpc.KeyOf(u.GetKey())].Since(earlier)
 			u.Received, u.Sent = perSecond(link.Received, passed), perSecond(link.Sent, passed)
 		}
 	}
@@ -89,7 +89,7 @@ func rates(before, after []oci.Usage, passed time.Duration) (list []*apiv1.Conta
 			continue
 		}
 		list = append(list, &apiv1.ContainerUsage{
-			Key:       wire.KeyTo(api.Key{Kind: "Pod", Namespace: u.Namespace, Name: u.Name}),
+			Key:       rpc.KeyTo(api.Key{Kind: "Pod", Namespace: u.Namespace, Name: u.Name}),
 			Container: u.Container, Memory: u.Memory, MemoryLimit: u.GivenMemory, CpuLimitMilli: u.GivenCPU,
 			CpuMilli: int64(1000 * (u.CPU - then.CPU) / passed),
 			DiskRead: perSecond(u.DiskRead-then.DiskRead, passed), DiskWritten: perSecond(u.DiskWritten-then.DiskWritten, passed),

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack/service"
@@ -114,7 +114,7 @@ func (p *Port) Run(ctx context.Context) error {
 		case <-retry:
 		case <-ctx.Done():
 		}
-		if !wake.After(ctx, followEvery) {
+		if !syncs.After(ctx, followEvery) {
 			return nil
 		}
 	}

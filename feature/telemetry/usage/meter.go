@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/sites/traffic"
 	"starling.dev/starling/feature/telemetry/history"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -67,7 +67,7 @@ func NewMeter(cfg Config) *Meter {
 	m := &Meter{cfg: cfg, due: make(chan struct{}, 1), pods: map[api.Key]Pod{}}
 	m.uplinks = uplinks{defaultLink: cfg.Uplink, address: cfg.Address, linkWith: linkWith}
 	m.kills.since, m.kills.counts = time.Now(), map[containerID]killCount{}
-	m.volumes.size, m.volumes.held, m.volumes.measured = cfg.VolumeSize, map[api.Key]heldVolume{}, func() { wake.Signal(m.due) }
+	m.volumes.size, m.volumes.held, m.volumes.measured = cfg.VolumeSize, map[api.Key]heldVolume{}, func() { syncs.Signal(m.due) }
 	return m
 }
 
@@ -83,7 +83,7 @@ func (m *Meter) Run(ctx context.Context) error {
 		m.startSaving(ctx)
 
 		m.await(ctx, turned)
-		wake.After(ctx, time.Until(last.At.Add(minAge)))
+		syncs.After(ctx, time.Until(last.At.Add(minAge)))
 	}
 
 	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSaveWithin)
@@ -117,7 +117,7 @@ func (m *Meter) await(ctx context.Context, turned <-chan struct{}) {
 			return
 		}
 
-		wake.After(ctx, minAge/2) // a busy core has many turns
+		syncs.After(ctx, minAge/2) // a busy core has many turns
 		turned = m.cfg.Core.TurnedHere()
 		m.mu.Lock()
 		_ = m.followLocked(ctx) // as in Run
@@ -139,7 +139,7 @@ func (m *Meter) Current(ctx context.Context) (Reading, error) {
 
 	now := m.readLocked()
 	if m.last.At.IsZero() {
-		wake.Signal(m.due) // rates need a second reading
+		syncs.Signal(m.due) // rates need a second reading
 	} else {
 		record(m.cfg.History, m.last, now)
 	}
@@ -197,7 +197,7 @@ func (m *Meter) followLocked(ctx context.Context) error {
 		}
 
 		if news {
-			wake.Signal(m.due)
+			syncs.Signal(m.due)
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/projects"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/project/fork"
@@ -84,9 +84,9 @@ func leavesEarlierRelease(c lifecycle.Cluster, self string) bool {
 // Run takes the steps of an upgrade's end until the context ends. Outside of an upgrade, it waits for the core's next turn.
 func (r Recorder) Run(ctx context.Context, turned func() <-chan struct{}) error {
 	const pause = 2 * time.Second
-	for wake.After(ctx, pause) {
+	for syncs.After(ctx, pause) {
 		next := turned()
-		if !r.round(ctx) && !wake.On(ctx, next) {
+		if !r.round(ctx) && !syncs.Await(ctx, next) {
 			break
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // cutAfter is a connection that breaks.
@@ -134,7 +134,7 @@ func TestOnlyChangedBlocksAreSent(t *testing.T) {
 		for i := range 10 {
 			pages[i*1_000_003]++
 		}
-		for files, _ := Scan(from); files[1].Stamp.Changed == 0 && wake.After(t.Context(), settling/10); {
+		for files, _ := Scan(from); files[1].Stamp.Changed == 0 && syncs.After(t.Context(), settling/10); {
 			files, _ = Scan(from)
 		}
 		if sent, err := round(from, to, "", whole); err != nil || sent > most || dump(from) != dump(to.Dir) {

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -36,7 +36,7 @@ func (m *Mounter) unblock(dirs []string, delay time.Duration) (stop func()) {
 	var all sync.WaitGroup
 	for _, dir := range dirs {
 		all.Go(func() {
-			for wait := delay; wake.After(ctx, wait); wait = answerTime {
+			for wait := delay; syncs.After(ctx, wait); wait = answerTime {
 				if errors.Is(m.ask(ctx, dir, answerTime), errNoAnswer) {
 					m.abortWhileDown(ctx, dir)
 				}
@@ -53,7 +53,7 @@ func (m *Mounter) unblock(dirs []string, delay time.Duration) (stop func()) {
 const abortEvery = 200 * time.Millisecond
 
 func (m *Mounter) abortWhileDown(ctx context.Context, dir string) {
-	for wake.After(ctx, abortEvery) && m.ask(ctx, dir, abortEvery) != nil {
+	for syncs.After(ctx, abortEvery) && m.ask(ctx, dir, abortEvery) != nil {
 		abortCalls(dir)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -32,18 +32,18 @@ func (f *feed) add(conn *net.UnixConn) {
 func (f *feed) run(ctx context.Context, cfg Config, sockets files, changed <-chan struct{}) {
 	var beating sync.WaitGroup
 	beating.Go(func() {
-		for wake.Tick(ctx, heartbeat) {
+		for syncs.Tick(ctx, heartbeat) {
 			f.send(nil)
 		}
 	})
 
 	for running := true; running; {
-		running = wake.On(ctx, changed)
+		running = syncs.Await(ctx, changed)
 		began := time.Now()
 		if err := f.update(cfg, sockets); err != nil {
 			cfg.Log.Warn("the names will be outdated while the peer is away", "error", err)
 		}
-		wake.After(ctx, min(restFactor*time.Since(began), longestRest))
+		syncs.After(ctx, min(restFactor*time.Since(began), longestRest))
 	}
 
 	beating.Wait()

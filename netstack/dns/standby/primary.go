@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/dns"
 	"starling.dev/starling/netstack/service"
 )
@@ -73,7 +73,7 @@ func NewPrimary(cfg Config) (*Primary, error) {
 func (p *Primary) Socket() string { return p.cfg.Socket }
 
 // Changed notes that the directory has changed. It does not block.
-func (p *Primary) Changed() { wake.Signal(p.changed) }
+func (p *Primary) Changed() { syncs.Signal(p.changed) }
 
 // Failure returns why the machine's pods have no names, or nil.
 func (p *Primary) Failure() error {
@@ -92,13 +92,13 @@ func (p *Primary) Run(ctx context.Context) error {
 		}
 	})
 
-	wake.On(ctx, p.cfg.Loaded) // until then, every query would fail
+	syncs.Await(ctx, p.cfg.Loaded) // until then, every query would fail
 	for ctx.Err() == nil {
 		sockets, err := p.acquire(ctx)
 		if err == nil {
 			p.failure.Store(nil)
 			err = p.serve(ctx, sockets)
-			wake.After(ctx, redial)
+			syncs.After(ctx, redial)
 		}
 		if ctx.Err() == nil {
 			p.failure.Store(&err)
@@ -134,7 +134,7 @@ func (p *Primary) accept(ctx context.Context) error {
 		case errors.Is(err, net.ErrClosed):
 			return nil
 		default:
-			wake.After(ctx, redial) // the process may be out of descriptors
+			syncs.After(ctx, redial) // the process may be out of descriptors
 		}
 	}
 }
@@ -182,7 +182,7 @@ func (p *Primary) acquire(ctx context.Context) (files, error) {
 
 	ctx, cancel := context.WithTimeout(ctx, syncTime)
 	defer cancel()
-	for !p.cfg.Directory.Synced() && wake.On(ctx, p.changed) {
+	for !p.cfg.Directory.Synced() && syncs.Await(ctx, p.changed) {
 	}
 	return sockets, nil
 }

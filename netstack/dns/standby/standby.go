@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/dns"
 )
 
@@ -54,7 +54,7 @@ func Run(ctx context.Context, socket string) {
 			s.replace(nil)
 		}
 		s.takeOver(ctx)
-		if !wake.After(ctx, redial) {
+		if !syncs.After(ctx, redial) {
 			return
 		}
 	}
@@ -124,7 +124,7 @@ func (s *standby) takeOver(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		for s.update.serve(ctx, server) != nil && wake.After(ctx, redial) {
+		for s.update.serve(ctx, server) != nil && syncs.After(ctx, redial) {
 		}
 	})
 	s.stop = func() {

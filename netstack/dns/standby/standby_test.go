@@ -15,7 +15,7 @@ import (
 	"github.com/miekg/dns"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -91,7 +91,7 @@ func (m *machine) until(what string, holds func() bool) {
 	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
 	defer cancel()
 	for !holds() {
-		if !wake.After(ctx, 10*time.Millisecond) {
+		if !syncs.After(ctx, 10*time.Millisecond) {
 			m.t.Fatalf("gave up waiting until %s", what)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -38,7 +38,7 @@ func (d *Device) addRoutes() error {
 	if d.group == nil {
 		return nil
 	}
-	wake.Signal(d.rerouted)
+	syncs.Signal(d.rerouted)
 	if err := linux.In(d.cfg.Machine, func() error { return linux.SetLink(d.routes()) }); err != nil {
 		return fmt.Errorf("route the NAT64's addresses: %w", err)
 	}
@@ -47,7 +47,7 @@ func (d *Device) addRoutes() error {
 
 // pruneRoutes removes unused routes some time after each change, until the context ends.
 func (d *Device) pruneRoutes(ctx context.Context) error {
-	for wake.On(ctx, d.rerouted) && wake.After(ctx, routeLinger) {
+	for syncs.Await(ctx, d.rerouted) && syncs.After(ctx, routeLinger) {
 		if err := d.removeUnusedRoutes(); err != nil {
 			d.cfg.Log.Warn("remove the NAT64's unused routes", "error", err)
 		}

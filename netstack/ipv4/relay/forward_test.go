@@ -14,7 +14,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/linuxtest"
 )
@@ -50,7 +50,7 @@ func TestForwardCarriesDatagramsOutOfANamespace(t *testing.T) {
 		go Forward(t.Context(), path, "udp", netip.MustParseAddrPort(at), echo.LocalAddr().(*net.UDPAddr).AddrPort())
 
 		got := []byte("?")
-		for i := 0; i < 300 && got[0] != '!' && wake.After(t.Context(), 10*time.Millisecond); i++ {
+		for i := 0; i < 300 && got[0] != '!' && syncs.After(t.Context(), 10*time.Millisecond); i++ {
 			client.SetDeadline(time.Now().Add(100 * time.Millisecond))
 			client.Write(got)
 			client.Read(got) // it is refused until the relay listens

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/splice"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -85,7 +85,7 @@ func lock(ctx context.Context, namespace int) error {
 			return nil
 		case !errors.Is(err, unix.EWOULDBLOCK):
 			return fmt.Errorf("wait for the pod's other relay: %w", err)
-		case !wake.After(ctx, min(pause+time.Since(began)/100, time.Second)):
+		case !syncs.After(ctx, min(pause+time.Since(began)/100, time.Second)):
 			return nil
 		}
 	}
@@ -108,7 +108,7 @@ type pod struct {
 func (p pod) listen(ctx context.Context, open func() error) bool {
 	backoff := retry.Backoff{First: time.Millisecond, Max: retry.NoLimit}
 	for p.within(open) != nil {
-		if !wake.After(ctx, backoff.Next()) {
+		if !syncs.After(ctx, backoff.Next()) {
 			return false
 		}
 	}
@@ -192,7 +192,7 @@ func (p pod) serveTCP(ctx context.Context, at netip.AddrPort) error {
 		case errors.Is(err, net.ErrClosed):
 			return group.Wait()
 		case err != nil: // the process may be out of file descriptors
-			wake.After(ctx, pause)
+			syncs.After(ctx, pause)
 		default:
 			group.Go(func() error { p.connect(ctx, client); return nil })
 		}
@@ -219,7 +219,7 @@ func (p pod) connect(ctx context.Context, client *net.TCPConn) {
 			_ = option(unix.SOL_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)("", "", raw)
 		}
 	}
-	if splice.Join(client, program, splice.Config{Buffered: true, AfterError: time.Second}) != nil {
+	if netutil.Splice(client, program, netutil.SpliceConfig{Buffered: true, AfterError: time.Second}) != nil {
 		_ = client.SetLinger(0)
 	}
 }

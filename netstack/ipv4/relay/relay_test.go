@@ -17,7 +17,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/linuxtest"
 )
@@ -59,7 +59,7 @@ func TestOnlyListenersOnAllOfIPv4AreRelayed(t *testing.T) {
 		return cmp.Or(string(got), "refused") // the reset may come after the handshake
 	}
 	for i := 0; i < 500 && (ask("[fd00::1]:80") == "refused" || ask("127.0.0.11:53") == "refused"); i++ {
-		wake.After(t.Context(), 10*time.Millisecond)
+		syncs.After(t.Context(), 10*time.Millisecond)
 	}
 	for at, want := range map[string]string{
 		"[fd00::1]:80": "hello 192.0.0.6", "[fd00::1]:81": "hello fd00::1", "[fd00::1]:82": "refused", "[fd00::1]:83": "refused", "[::1]:80": "refused",
@@ -196,7 +196,7 @@ func overload(t *testing.T) error {
 			t.Errorf("%d bytes are queued", n)
 		}
 	}
-	if wake.After(t.Context(), 100*time.Millisecond); threads.Count() > before+150 {
+	if syncs.After(t.Context(), 100*time.Millisecond); threads.Count() > before+150 {
 		t.Errorf("%d threads", threads.Count())
 	}
 	return nil

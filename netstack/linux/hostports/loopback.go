@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/splice"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/ipv4/relay"
 	"starling.dev/starling/netstack/linux"
@@ -102,5 +102,5 @@ func (l *loopback) connect(client net.Conn, to netip.AddrPort) {
 		return
 	}
 	defer pod.Close()
-	_ = splice.Join(client, pod, splice.Config{}) // either side may end the connection
+	_ = netutil.Splice(client, pod, netutil.SpliceConfig{}) // either side may end the connection
 }

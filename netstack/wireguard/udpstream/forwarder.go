@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/retry"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -139,7 +139,7 @@ func (f *Forwarder) dialOnDemand(ctx context.Context, dialled chan<- Conn) {
 		if err != nil {
 			f.cfg.Log.Debug("open a connection for datagrams", "error", err)
 			f.queue.clear() // only a new datagram is worth another dial
-			wake.After(ctx, backoff.Next())
+			syncs.After(ctx, backoff.Next())
 			continue
 		}
 
@@ -149,7 +149,7 @@ func (f *Forwarder) dialOnDemand(ctx context.Context, dialled chan<- Conn) {
 			conn.Close()
 		}
 		backoff.Reset()
-		wake.After(ctx, redialMin) // the other end may close each connection at once
+		syncs.After(ctx, redialMin) // the other end may close each connection at once
 	}
 }
 
@@ -157,13 +157,13 @@ func (f *Forwarder) dialOnDemand(ctx context.Context, dialled chan<- Conn) {
 func (f *Forwarder) awaitDemand(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		if s := f.current.Load(); s != nil && !s.hasEnded() {
-			wake.On(ctx, s.ended)
+			syncs.Await(ctx, s.ended)
 			continue
 		}
 		if !f.queue.isEmpty() {
 			return true
 		}
-		wake.On(ctx, f.queue.demand)
+		syncs.Await(ctx, f.queue.demand)
 	}
 	return false
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -57,8 +57,8 @@ func (q *queue) push(datagrams []byte, size int, now time.Time) {
 		b.count++
 		q.bytes += lengthSize + len(datagram)
 	}
-	wake.Signal(q.ready)
-	wake.Signal(q.demand)
+	syncs.Signal(q.ready)
+	syncs.Signal(q.demand)
 }
 
 // batchForLocked returns the newest batch, after adding one if it is too old or lacks the room.
@@ -91,7 +91,7 @@ func (q *queue) pop(now time.Time) *batch {
 		return nil
 	}
 	if len(q.list) > 1 {
-		wake.Signal(q.ready)
+		syncs.Signal(q.ready)
 	}
 	return q.shiftLocked()
 }

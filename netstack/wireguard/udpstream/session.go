@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -77,7 +77,7 @@ func (s *session) run(ctx context.Context, to *socket, from *queue, blame func(n
 	})
 	tasks.Go(func() { s.end(s.write(from)) })
 
-	if !wake.On(ctx, s.ended) {
+	if !syncs.Await(ctx, s.ended) {
 		s.end(ctx.Err())
 	}
 	s.conn.Close()
@@ -111,7 +111,7 @@ func (s *session) read(to *socket) error {
 		}
 		out.add(datagram)
 		s.received.Add(1)
-		wake.Signal(s.arrived)
+		syncs.Signal(s.arrived)
 	}
 }
 

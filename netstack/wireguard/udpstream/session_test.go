@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Only an end that awaits an acknowledgement has a deadline. So none would notice a needless one that blocks the writer.
@@ -22,10 +22,10 @@ func TestEachCountIsAcknowledgedOnce(t *testing.T) {
 		go func() {
 			for range 2 { // both datagrams arrive before the acknowledgement is due
 				s.received.Add(1)
-				wake.Signal(s.arrived)
-				wake.After(t.Context(), ackDelay/4)
+				syncs.Signal(s.arrived)
+				syncs.After(t.Context(), ackDelay/4)
 			}
-			wake.After(t.Context(), deadAfter)
+			syncs.After(t.Context(), deadAfter)
 			s.end(io.EOF)
 		}()
 

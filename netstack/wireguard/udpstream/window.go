@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -73,7 +73,7 @@ func (w *window) acknowledge(count uint64, now time.Time) {
 		deadline = now.Add(deadAfter)
 	}
 	_ = w.setDeadline(deadline)
-	wake.Signal(w.moved)
+	syncs.Signal(w.moved)
 }
 
 // isFull reports whether datagrams wait so long on the way that no more should follow them.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/peer/gossip"
 	"starling.dev/starling/peer/identity"
 )
@@ -103,7 +103,7 @@ func answerCalls(ctx context.Context, cfg Config, conf *tls.Config, listener net
 	var calls sync.WaitGroup
 	defer calls.Wait()
 
-	places := lobby.New(maxCalls)
+	places := netutil.NewLobby(maxCalls)
 	for {
 		socket, err := listener.Accept()
 		if err != nil {

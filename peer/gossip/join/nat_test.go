@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/gossip"
 	"starling.dev/starling/peer/identity"
 )
@@ -101,7 +101,7 @@ func freePort(t *testing.T) netip.AddrPort {
 
 // keepCalling calls an address until a newcomer has answered.
 func (s *sponsor) keepCalling(ctx context.Context, at netip.AddrPort) (row gossip.Known) {
-	for wake.After(ctx, 10*time.Millisecond) {
+	for syncs.After(ctx, 10*time.Millisecond) {
 		if row, err := gossip.PathsOf(s.Transport).CallNewcomer(ctx, at.String()); err == nil {
 			return row
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer/gossip"
 	"starling.dev/starling/test/bench/durable"
 	"starling.dev/starling/test/bench/report"
@@ -80,7 +80,7 @@ func merged(ctx context.Context, b *rig.Rig, heads crdt.Heads) error {
 		if have.Dominates(heads) {
 			return nil
 		}
-		if !wake.On(ctx, turned) {
+		if !syncs.Await(ctx, turned) {
 			return fmt.Errorf("wait for the merge, with %v of %v: %w", have, heads, ctx.Err())
 		}
 	}

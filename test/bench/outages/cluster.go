@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -164,7 +164,7 @@ func until(ctx context.Context, what string, holds func() bool) error {
 	defer cancel()
 
 	for !holds() {
-		if !wake.After(ctx, 250*time.Millisecond) {
+		if !syncs.After(ctx, 250*time.Millisecond) {
 			return fmt.Errorf("wait until %s: %w", what, ctx.Err())
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 	"starling.dev/starling/test/bench/report"
 )
@@ -109,14 +109,14 @@ func measureCut(ctx context.Context, victim int, delay time.Duration) (_ map[str
 	during, end := context.WithCancel(ctx)
 	callers.start(during)
 
-	wake.After(ctx, settleFor+delay)
+	syncs.After(ctx, settleFor+delay)
 	predicted = c.predict(ctx, victim) // again, since leases may have changed
 	cut := time.Now()
 	err = c.lab.Kill(ctx, victim)
 	if err == nil {
 		err = until(ctx, "all pods serve again", func() bool { return callers.haveRecovered(cut) })
 	}
-	wake.After(ctx, calmFor)
+	syncs.After(ctx, calmFor)
 	end()
 	callers.running.Wait()
 
@@ -189,7 +189,7 @@ func (c *callers) start(ctx context.Context) {
 		ticks := time.NewTicker(callEvery)
 		defer ticks.Stop()
 
-		for n := 0; wake.On(ctx, ticks.C); n++ {
+		for n := 0; syncs.Await(ctx, ticks.C); n++ {
 			for i, each := range failoverCases() {
 				// The first request after a cut gets the site's idle connection. In each round, that is a POST for some case.
 				method := []string{http.MethodGet, http.MethodPost}[(n+i)%2]

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // trial is the state of one run of an event.
@@ -49,7 +49,7 @@ func visitThere(ctx context.Context, t *trial) error {
 
 func pause(d time.Duration) step {
 	return func(ctx context.Context, _ *trial) error {
-		wake.After(ctx, d)
+		syncs.After(ctx, d)
 		return ctx.Err()
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -65,7 +65,7 @@ func (v *visitors) send(ctx context.Context, stream Stream, machine int) {
 	v.running.Go(func() {
 		ticks := time.NewTicker(interval)
 		defer ticks.Stop()
-		for wake.On(ctx, ticks.C) {
+		for syncs.Await(ctx, ticks.C) {
 			v.running.Go(func() { v.visit(stream, machine) })
 		}
 	})

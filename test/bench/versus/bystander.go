@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 	"starling.dev/starling/test/bench/report"
 	"starling.dev/starling/test/compat"
@@ -119,7 +119,7 @@ func (t bystanderTrial) measureJoin(ctx context.Context, l *lab.Lab, size int) e
 		if err := t.grow(ctx, l, size-1+i); err != nil {
 			return err
 		}
-		wake.After(ctx, afterEffects)
+		syncs.After(ctx, afterEffects)
 
 		metrics, err := run(ctx, "", t.first().with("metrics")...)
 		if err != nil {
@@ -162,14 +162,14 @@ func (t bystanderTrial) measurePods(ctx context.Context, l *lab.Lab) error {
 	if err := t.startPods(ctx, "first", 1); err != nil { // it also unpacks the image
 		return err
 	}
-	wake.After(ctx, firstChecks)
+	syncs.After(ctx, firstChecks)
 
 	busy, err := costOf(others, func() error { return t.startPods(ctx, "timed", foreignPods) })
 	if err != nil {
 		return err
 	}
 	rest, err := costOf(others, func() error {
-		wake.After(ctx, bystanderRest)
+		syncs.After(ctx, bystanderRest)
 		return ctx.Err()
 	})
 	if err != nil {
@@ -195,8 +195,8 @@ func (t bystanderTrial) startPods(ctx context.Context, prefix string, count int)
 		if err := t.first().run(ctx, "wait", "pod/"+name, "--timeout", patience.String()); err != nil {
 			return err
 		}
-		wake.After(ctx, podPause)
+		syncs.After(ctx, podPause)
 	}
-	wake.After(ctx, afterEffects)
+	syncs.After(ctx, afterEffects)
 	return ctx.Err()
 }

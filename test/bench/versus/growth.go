@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 	"starling.dev/starling/test/bench/report"
 )
@@ -204,6 +204,6 @@ func (t *growthTrial) settle(ctx context.Context) error {
 	const window, idle = 250 * time.Millisecond, 5 * time.Millisecond
 	return until(ctx, "the peer is at rest", func() bool {
 		before := cpuTime(t.lab.PID(1))
-		return wake.After(ctx, window) && cpuTime(t.lab.PID(1))-before < idle
+		return syncs.After(ctx, window) && cpuTime(t.lab.PID(1))-before < idle
 	})
 }

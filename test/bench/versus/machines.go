@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 	"starling.dev/starling/test/bench/report"
 )
@@ -101,7 +101,7 @@ func (t labTrial) run(ctx context.Context, archive string) (err error) {
 	if t.lab.nodes == 1 {
 		count = fmt.Sprint("replicas: ", large)
 	}
-	wake.After(ctx, settleTime)
+	syncs.After(ctx, settleTime)
 	err = t.measure(startTime, startCPU, func() error {
 		if err := t.lab.deploy(ctx, "each", count, "each"); err != nil {
 			return err
@@ -129,7 +129,7 @@ func (t labTrial) atRest(ctx context.Context) error {
 	if t.lab.nodes > small {
 		pause = lingerTime
 	}
-	wake.After(ctx, pause)
+	syncs.After(ctx, pause)
 
 	peers, err := t.lab.peers()
 	if err != nil {
@@ -143,7 +143,7 @@ func (t labTrial) atRest(ctx context.Context) error {
 	}
 
 	began, used, got := time.Now(), cpuTime(peers...), received()
-	wake.After(ctx, t.rest)
+	syncs.After(ctx, t.rest)
 	peerSeconds := time.Since(began).Seconds() * float64(len(peers))
 	t.samples.add(restCPU, 100*(cpuTime(peers...)-used).Seconds()/peerSeconds)
 	t.samples.add(restPackets, (received()-got)/peerSeconds)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/test/bench/report"
 )
 
@@ -196,7 +196,7 @@ func (t trial) fill(ctx context.Context) error {
 	if _, err := t.timePut(ctx, "ten", 10, "old", ""); err != nil {
 		return err
 	}
-	wake.After(ctx, settleTime/2)
+	syncs.After(ctx, settleTime/2)
 	if err := t.roll(ctx); err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (t trial) roll(ctx context.Context) error {
 
 	took, err := t.timePut(ctx, "ten", 10, "new", "old")
 	t.samples.add(rollTen, took)
-	wake.After(ctx, settleTime/3)
+	syncs.After(ctx, settleTime/3)
 	return err
 }
 
@@ -240,10 +240,10 @@ func (t trial) timePut(ctx context.Context, name string, replicas int, argument,
 }
 
 func (t trial) atRest(ctx context.Context, memory, processor string) {
-	wake.After(ctx, settleTime)
+	syncs.After(ctx, settleTime)
 	own := t.own(func([]string) bool { return true })
 	began, used := time.Now(), cpuTime(own...)
-	wake.After(ctx, t.rest)
+	syncs.After(ctx, t.rest)
 	t.samples.add(processor, 100*float64(cpuTime(own...)-used)/float64(time.Since(began)))
 	t.samples.add(memory, megabytes(own...))
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/test/bench/report"
 )
 
@@ -92,7 +92,7 @@ func (t pendingTrial) run(ctx context.Context, archive string) (err error) {
 	if err := t.lab.first().run(ctx, "wait", "deployment/web"); err != nil {
 		return err
 	}
-	wake.After(ctx, settleTime)
+	syncs.After(ctx, settleTime)
 
 	const blocked = 4 // the exit code
 	return errors.Join(
@@ -120,14 +120,14 @@ func (t pendingTrial) fill(ctx context.Context) error {
 }
 
 func (t pendingTrial) atRest(ctx context.Context) error {
-	wake.After(ctx, releaseTime)
+	syncs.After(ctx, releaseTime)
 	peers, err := t.lab.peers()
 	if err != nil {
 		return err
 	}
 
 	began, used := time.Now(), cpuTime(peers...)
-	wake.After(ctx, t.rest)
+	syncs.After(ctx, t.rest)
 	t.samples.add(pendingCPU, 100*(cpuTime(peers...)-used).Seconds()/time.Since(began).Seconds()/float64(len(peers)))
 
 	for _, pid := range peers {

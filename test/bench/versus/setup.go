@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"starling.dev/starling/feature/containers/testimage"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Options holds the settings of a comparison.
@@ -105,7 +105,7 @@ func until(ctx context.Context, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for !holds() {
-		if !wake.After(ctx, pollEvery) {
+		if !syncs.After(ctx, pollEvery) {
 			return fmt.Errorf("wait until %s: %w", what, ctx.Err())
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 	"starling.dev/starling/test/bench/report"
 )
@@ -62,10 +62,10 @@ func Steady(ctx context.Context, o Options) (rows []report.Row, err error) {
 		if err := churn(ctx, s, changes); err != nil {
 			return nil, err
 		}
-		wake.After(ctx, churnEvery)
+		syncs.After(ctx, churnEvery)
 		if time.Since(sampled) >= sampleEvery {
 			sampled = time.Now()
-			wake.After(ctx, quietTime)
+			syncs.After(ctx, quietTime)
 			if err := sample(ctx, s, found); err != nil {
 				return nil, err
 			}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -46,7 +46,7 @@ func (s starling) visit(ctx context.Context, name string) (stop func() (sent, fa
 	var visitor sync.WaitGroup
 	visiting, cancel := context.WithCancel(ctx)
 	visitor.Go(func() {
-		for wake.After(visiting, visitEvery) {
+		for syncs.After(visiting, visitEvery) {
 			sent++
 			if !succeeds(ctx, client, url) {
 				failed++

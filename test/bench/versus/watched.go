@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -90,7 +90,7 @@ func (w *watched) scrape(ctx context.Context) {
 	client := &http.Client{Transport: &http.Transport{DialContext: dialOnMachine}}
 	defer client.CloseIdleConnections()
 
-	for wake.After(ctx, scrapeEvery) {
+	for syncs.After(ctx, scrapeEvery) {
 		if succeeds(ctx, client, "http://"+metricsAddress+"/metrics") {
 			w.scrapes.Add(1)
 		}

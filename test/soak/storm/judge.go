@@ -13,7 +13,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds"
 )
 
@@ -75,7 +75,7 @@ func (j *judge) awaitRest(ctx context.Context) error {
 				wrong = within(ctx, check)
 			}
 		}
-		if wrong == nil || time.Since(began) > restWithin || !wake.After(ctx, 3*time.Second) {
+		if wrong == nil || time.Since(began) > restWithin || !syncs.After(ctx, 3*time.Second) {
 			return wrong
 		}
 

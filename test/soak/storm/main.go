@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // options are the flags.
@@ -99,7 +99,7 @@ func runSeed(ctx context.Context, o options, seed uint64) (err error) {
 		s.play(ctx, o.steps(seed, rounds))
 		atRest = j.round(ctx, rounds, start)
 	}
-	if atRest && len(j.suspects) > 0 && wake.After(ctx, roundLength) {
+	if atRest && len(j.suspects) > 0 && syncs.After(ctx, roundLength) {
 		j.round(ctx, rounds, time.Now())
 	}
 	s.keepEvidence(evidence)

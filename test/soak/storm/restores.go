@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // restore is one `peer rollback --with-data`.
@@ -42,7 +42,7 @@ func (s *storm) mark(machine int, app string) (row string, isStored bool) {
 			s.report.say("%s has stored %s", app, row)
 			return row, true
 		}
-		if !wake.After(s.round, visitEvery) {
+		if !syncs.After(s.round, visitEvery) {
 			break
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/job"
 )
 
@@ -89,7 +89,7 @@ func (c *cluster) runsAt(ctx context.Context, machine int) (map[string]string, e
 
 // watchRuns follows the job's runs at a machine until the context ends.
 func (s *storm) watchRuns(ctx context.Context, machine int) {
-	for wake.After(ctx, time.Second) {
+	for syncs.After(ctx, time.Second) {
 		if states, err := s.runsAt(ctx, machine); err == nil {
 			s.report.breachIf(s.successes.observe(machine, states)...)
 		}

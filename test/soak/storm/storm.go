@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // storm runs the steps of the rounds, and remembers what they have done.
@@ -58,7 +58,7 @@ func (s *storm) play(ctx context.Context, steps []step) {
 	var running sync.WaitGroup
 	for _, st := range steps {
 		running.Go(func() {
-			if wake.After(ctx, seconds(st.at)) {
+			if syncs.After(ctx, seconds(st.at)) {
 				s.take(st)
 			}
 		})
@@ -67,7 +67,7 @@ func (s *storm) play(ctx context.Context, steps []step) {
 }
 
 // hold waits for some seconds, or until the round heals.
-func (s *storm) hold(n int) { wake.After(s.round, seconds(n)) }
+func (s *storm) hold(n int) { syncs.After(s.round, seconds(n)) }
 
 func (s *storm) holdToEnd() { <-s.round.Done() }
 
@@ -163,7 +163,7 @@ func (s *storm) watchSpecs(ctx context.Context, machine int) {
 		}
 	}
 
-	for wake.After(ctx, time.Second) {
+	for syncs.After(ctx, time.Second) {
 		call, cancel := context.WithTimeout(ctx, patience)
 		all, err := s.objects(call, machine, "Deployment")
 		cancel()

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 const (
@@ -41,7 +41,7 @@ type tally struct{ sent, failed, inexcusable int }
 
 // send asks an app at a machine until the context ends.
 func (v *visitors) send(ctx context.Context, machine int, app string) {
-	for n := 0; wake.After(ctx, visitEvery/2+rand.N(visitEvery)); n++ {
+	for n := 0; syncs.After(ctx, visitEvery/2+rand.N(visitEvery)); n++ {
 		if app != "wiki" || n%100 == 25*(machine-1) {
 			v.visit(machine, app, fmt.Sprintf("m%d-%d.", machine, n))
 		}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/exit"
 )
@@ -108,7 +108,7 @@ func TestApplyRefusesBadFiles(t *testing.T) {
 // Problems that only the peer can find are shown at their place in the file, too.
 func TestProblemsOfThePeerAreFoundInTheFile(t *testing.T) {
 	f := &fake{apply: func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
-		return nil, wire.Error(&api.Error{
+		return nil, rpc.Error(&api.Error{
 			Code: api.SpecInvalid, Message: "pod/web is not valid; nothing was changed",
 			Object:   api.Key{Kind: "Pod", Namespace: "default", Name: "web"},
 			Problems: []api.Problem{{Path: "spec.containers.app.image", Message: "it has too many colons: a:b:c"}},

@@ -20,15 +20,15 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/api/rpc/wire"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/local"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/daemon/placed/known"
+	"starling.dev/starling/daemon/placed"
 	"starling.dev/starling/daemon/server"
-	"starling.dev/starling/feature/auth/access"
+	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/containers/imagestore"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/volumes"
@@ -98,7 +98,7 @@ func newRealPeer(t *testing.T, succeeded *sync.Map) *realPeer {
 }
 
 func (p *realPeer) known(ctx context.Context, key api.Key) (k volumes.Known) {
-	_ = p.rig.Driver.Query(ctx, func(c *peer.Core) { k = known.Volume(c, key) }) // after an error, nothing is known
+	_ = p.rig.Driver.Query(ctx, func(c *peer.Core) { k = placed.KnownVolume(c, key) }) // after an error, nothing is known
 	return k
 }
 
@@ -133,11 +133,11 @@ func runAt(ctx context.Context, socket, input string, args []string) outcome {
 // serveAs returns a socket whose callers have a role in the whole cluster. It notes the names of their successful unary calls.
 func serveAs(t *testing.T, service apiv1connect.StarlingHandler, role string, succeeded *sync.Map) (socket string) {
 	user := identity.User{Name: role, Roles: []identity.Role{{Name: role}}}
-	gate := access.Gate{
-		Identify: func(context.Context) (access.Caller, error) {
-			return access.Caller{Kind: access.User, User: user, Users: &identity.Users{}}, nil
+	gate := auth.Gate{
+		Identify: func(context.Context) (auth.Caller, error) {
+			return auth.Caller{Kind: auth.User, User: user, Users: &identity.Users{}}, nil
 		},
-		Refuse: wire.Error, Journal: access.NewJournal(slog.New(slog.DiscardHandler), time.Now),
+		Refuse: rpc.Error, Journal: auth.NewJournal(slog.New(slog.DiscardHandler), time.Now),
 	}
 	note := connect.UnaryInterceptorFunc(func(next connect.UnaryFunc) connect.UnaryFunc {
 		return func(ctx context.Context, req connect.AnyRequest) (connect.AnyResponse, error) {

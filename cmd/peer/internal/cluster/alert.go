@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/alert"
 )
 
@@ -73,7 +73,7 @@ func awaitAlertTest(ctx context.Context, c *command.Parts, key *apiv1.Key, numbe
 	const poll, patience, slow = 200 * time.Millisecond, 90 * time.Second, 10
 
 	name := client.KeyOf(key)
-	for polls := 0; polls < int(patience/poll) && wake.After(ctx, poll); polls++ {
+	for polls := 0; polls < int(patience/poll) && syncs.After(ctx, poll); polls++ {
 		o, err := c.Conn.GetOne(ctx, key)
 		if err != nil {
 			return err

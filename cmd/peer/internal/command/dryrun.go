@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/deploy/preflight"
+	"starling.dev/starling/deploy"
 )
 
 // dryRun is the value of --dry-run. It also takes the words of kubectl.
@@ -48,7 +48,7 @@ func (c *Parts) DryRun() bool { return bool(c.dryRun) }
 
 // Plan prints the plan of a change set, as text or in an output format.
 func (c *Parts) Plan(ctx context.Context, req *apiv1.ApplyRequest, output string) (*apiv1.PlanResponse, error) {
-	plan, err := preflight.Plan(ctx, c.Conn.Peer(), req)
+	plan, err := deploy.PlanChecked(ctx, c.Conn.Peer(), req)
 	if err == nil {
 		err = c.revealPlan(ctx, req, plan)
 	}

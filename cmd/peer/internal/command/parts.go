@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/cmd/peer/internal/command/workloads"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
@@ -79,8 +78,8 @@ func (c *Parts) Revisions(ctx context.Context, req *apiv1.HistoryRequest) (*apiv
 }
 
 // Workloads returns a session that acts and prints for this command line.
-func (c *Parts) Workloads() workloads.Session {
-	return workloads.Session{Peer: c.Conn.Peer(), Author: c.Conn.Author(), Out: c.Term.Logs(), Say: c.Term.Say}
+func (c *Parts) Workloads() Workloads {
+	return Workloads{Peer: c.Conn.Peer(), Author: c.Conn.Author(), Out: c.Term.Logs(), Say: c.Term.Say}
 }
 
 // Fork returns the parts for another command line, with their own terminal and caches. They share the connection to the peer.

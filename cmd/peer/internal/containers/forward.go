@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/cmd/peer/internal/containers/forward"
 )
 
 const registryHelp = `Serve the cluster's images as a registry on a loopback port, 5000 by default. Only you and root can use it.
@@ -34,7 +33,7 @@ func ForwardCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return forward.Port{Peer: c.Conn.Peer(), Number: local, Say: c.Term.Say}.ToPod(cmd.Context(), key, remote)
+			return forwardedPort{Peer: c.Conn.Peer(), Number: local, Say: c.Term.Say}.ToPod(cmd.Context(), key, remote)
 		},
 	}
 	cmd.AddCommand(&cobra.Command{
@@ -46,7 +45,7 @@ func ForwardCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("%q is not a port; for an object of this name, write its kind, as in deployment/registry", args[0])
 			}
-			return forward.Port{Peer: c.Conn.Peer(), Number: uint16(port), Say: c.Term.Say}.ToRegistry(cmd.Context())
+			return forwardedPort{Peer: c.Conn.Peer(), Number: uint16(port), Say: c.Term.Say}.ToRegistry(cmd.Context())
 		},
 	})
 	return cmd

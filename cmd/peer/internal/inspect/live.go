@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // frame prints one answer, as text or in the format of -o. A live view calls it several times.
@@ -37,7 +37,7 @@ func (v liveView) show(ctx context.Context, t *terminal.Terminal, watch bool) er
 		return err
 	}
 	if watch {
-		v.size, v.pause = screenSize, wake.After
+		v.size, v.pause = screenSize, syncs.After
 		return v.run(ctx, t)
 	}
 

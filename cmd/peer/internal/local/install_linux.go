@@ -5,7 +5,7 @@ import (
 
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/daemon/systemd"
-	"starling.dev/starling/feature/containers/kernel/apparmor"
+	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/volumes/drbd"
 )
 
@@ -33,7 +33,7 @@ func installCommand() *cobra.Command {
 func loadAppArmorCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "load-apparmor", Hidden: true, Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return apparmor.Load() },
+		RunE: func(*cobra.Command, []string) error { return kernel.LoadAppArmor() },
 	}
 }
 

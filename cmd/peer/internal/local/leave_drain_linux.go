@@ -16,7 +16,7 @@ import (
 	"starling.dev/starling/cmd/peer/internal/cluster"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/volumes"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -56,7 +56,7 @@ func awaitDrain(c *cobra.Command, peer *client.Client, name string) error {
 	}
 
 	key, fewest := cluster.MachinePatch(name).GetKey(), len(pods)
-	for moved, said := time.Now(), ""; wake.After(ctx, 500*time.Millisecond); {
+	for moved, said := time.Now(), ""; syncs.After(ctx, 500*time.Millisecond); {
 		why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: key})
 		if err != nil {
 			return err

@@ -27,7 +27,7 @@ func startPiped(cmd *exec.Cmd) (net.Conn, error) {
 		return nil, err
 	}
 
-	// One end is a pair of pipes, which package splice can't join.
+	// One end is a pair of pipes, which netutil.Splice can't join.
 	ours, theirs := net.Pipe()
 	go func() {
 		defer stdin.Close()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle/finding"
 )
 
@@ -22,7 +22,7 @@ func lastingProblems(ctx context.Context, why func() (*apiv1.WhyResponse, error)
 		if !slices.ContainsFunc(answer.GetBeside(), isTunnel) || time.Now().After(deadline) {
 			return answer.GetBeside(), err
 		}
-		if !wake.After(ctx, time.Second) {
+		if !syncs.After(ctx, time.Second) {
 			return nil, ctx.Err()
 		}
 	}

@@ -99,7 +99,7 @@ func Relay(ctx context.Context, socket, cluster string, in io.Reader, out io.Wri
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	// Package splice would wait for the input to end, and a read of that can't be interrupted.
+	// netutil.Splice would wait for the input to end, and a read of that can't be interrupted.
 	go func() {
 		defer conn.Close()
 		_, _ = io.Copy(conn, in)

@@ -11,7 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/deploy/preflight"
+	"starling.dev/starling/deploy"
 )
 
 const applyHelp = "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\n" +
@@ -70,7 +70,7 @@ func applyFiles(cmd *cobra.Command, c *command.Parts, from sources, wait waiting
 	req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.Conn.Author()}
 	req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
 	req.Commit = gitCommit(cmd.Context(), from.files[0])
-	if err := preflight.Snapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
+	if err := deploy.AnnounceSnapshots(cmd.Context(), c.Conn.Peer(), req, c.Term.Say); err != nil {
 		return false, located(err, specs)
 	}
 	done, err := c.AskingPeer().Apply(cmd.Context(), req)

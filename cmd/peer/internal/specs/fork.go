@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/cmd/peer/internal/volumes"
 	"starling.dev/starling/internal/progress"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/kinds/volume"
@@ -158,7 +158,7 @@ func showCopying(ctx context.Context, c *command.Parts, name string, copies []*a
 	}
 
 	count := progress.Counter(ctx, "copying the data")
-	for total > 0 && wake.After(ctx, time.Second) {
+	for total > 0 && syncs.After(ctx, time.Second) {
 		got, _ := c.Conn.Peer().Volumes(ctx, &apiv1.VolumesRequest{}) // the call for the fork reports errors
 		var done int64
 		for _, d := range got.GetData() {

@@ -9,7 +9,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/forkinfo"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/kinds/project/fork"
@@ -32,7 +31,7 @@ func (p placement) placeAll(ctx context.Context, kinds *api.Catalog, specs []spe
 	}
 	var target fork.Fork
 	if name := cmp.Or(p.project, p.keys.GivenNamespace()); name != "" { // only then is a peer needed
-		if target, err = forkinfo.Named(ctx, p.conn.Peer(), name); err != nil {
+		if target, err = client.ForkNamed(ctx, p.conn.Peer(), name); err != nil {
 			return nil, err
 		}
 	}

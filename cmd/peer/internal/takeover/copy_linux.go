@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/compose"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/internal/progress"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/volume"
@@ -73,7 +73,7 @@ func (t *Takeover) until(ctx context.Context, problem string, holds func() (bool
 			return client.AsError(err)
 		case late:
 			return fmt.Errorf("%s after %s; see `peer status`", problem, api.FormatDuration(t.Timeout))
-		case !wake.After(ctx, poll):
+		case !syncs.After(ctx, poll):
 			return ctx.Err()
 		}
 	}

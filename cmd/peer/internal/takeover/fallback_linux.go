@@ -15,7 +15,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/takeover/docker"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/config"
 )
 
@@ -154,7 +154,7 @@ func (t *Takeover) startAll(ctx context.Context, containers []original) (err err
 		starting := func(c docker.Container) bool { return c.State.Running && c.State.Health.Status == "starting" }
 		limited, cancel := context.WithTimeout(ctx, healthPatience)
 		for t.list(ctx) == nil && slices.ContainsFunc(t.own, starting) {
-			if !wake.After(limited, time.Second) {
+			if !syncs.After(limited, time.Second) {
 				break
 			}
 		}

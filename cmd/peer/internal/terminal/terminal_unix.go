@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The files of the person's terminal, whatever the standard input and output are.
@@ -34,7 +34,7 @@ func OnResize(ctx context.Context, changed func()) {
 	signal.Notify(resized, syscall.SIGWINCH)
 	go func() {
 		defer signal.Stop(resized)
-		for wake.On(ctx, resized) {
+		for syncs.Await(ctx, resized) {
 			changed()
 		}
 	}()

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // The files of the person's terminal, whatever the standard input and output are.
@@ -34,7 +34,7 @@ func OnResize(ctx context.Context, changed func()) {
 	screen := int(os.Stdout.Fd())
 	last := Size(screen)
 	go func() {
-		for wake.After(ctx, 250*time.Millisecond) {
+		for syncs.After(ctx, 250*time.Millisecond) {
 			size := Size(screen)
 			if !proto.Equal(size, last) {
 				last = size

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -46,7 +46,7 @@ func (v Volume) awaitConfirmed(ctx context.Context, ended func(state) bool) (sta
 	waiting, cancel := context.WithTimeout(ctx, confirmPatience)
 	defer cancel()
 	for !v.reachesMajority(waiting) {
-		if !wake.After(waiting, time.Second) {
+		if !syncs.After(waiting, time.Second) {
 			return s, api.Errorf(api.NotInForce, "too few voters answer, so a failover of %s may undo this; "+
 				"see `peer why %[1]s` once they are reachable", s.Key)
 		}

@@ -11,7 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
@@ -76,7 +76,7 @@ func (v Volume) await(ctx context.Context, step string, done func(state) bool) (
 				v.Say("%s", now)
 			}
 		}
-		if !wake.After(ctx, 100*time.Millisecond) {
+		if !syncs.After(ctx, 100*time.Millisecond) {
 			return s, fmt.Errorf("the request continues without this command; see `peer why %s`", s.Key)
 		}
 	}

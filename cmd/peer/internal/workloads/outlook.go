@@ -12,7 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds"
 )
 
@@ -51,7 +51,7 @@ func tellCauses(ctx context.Context, c *command.Parts, key *apiv1.Key, condition
 	var telling sync.WaitGroup
 	telling.Go(func() {
 		var told holdUp
-		for wake.After(ctx, tellEvery) {
+		for syncs.After(ctx, tellEvery) {
 			got, err := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: key.GetKind(), Namespace: key.GetNamespace(), Name: key.GetName()})
 			if err != nil || len(got.GetObjects()) == 0 {
 				continue // the watch reports both

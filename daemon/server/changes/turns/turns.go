@@ -17,7 +17,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/projects"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
 )
@@ -97,7 +97,7 @@ func (t *Turns) takeHere(ctx context.Context, _, name string) (end func(), isTak
 func (t *Turns) give(ctx context.Context, name string) (end func(), isGiven bool) {
 	ended := make(chan struct{})
 	for earlier := t.claim(name, ended); earlier != nil; earlier = t.claim(name, ended) {
-		if !wake.On(ctx, earlier) {
+		if !syncs.Await(ctx, earlier) {
 			return nil, false
 		}
 	}
@@ -210,7 +210,7 @@ func (t *Turns) await(ctx context.Context, name string, turn *apiv1.Turn) {
 			lacksOne = slices.ContainsFunc(turn.GetEntries(), func(id []byte) bool { return len(id) == len(crdt.ID{}) && !log.Has(crdt.ID(id)) })
 			return nil
 		})
-		if !lacksOne || !wake.On(ctx, turned) {
+		if !lacksOne || !syncs.Await(ctx, turned) {
 			return
 		}
 	}

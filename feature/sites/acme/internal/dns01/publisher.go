@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/syncs"
 )
 
 // Record is a TXT record. A [Provider] gets names in lower case, with a dot at the end.
@@ -96,7 +96,7 @@ func (p *Publisher) await(ctx context.Context, r Record) error {
 
 	servers := p.resolver.nameServers(ctx, r.Zone)
 	var behind []string
-	for wake.After(ctx, p.interval) {
+	for syncs.After(ctx, p.interval) {
 		have, lack := survey(ctx, servers, r)
 		if len(lack) > 0 {
 			behind = lack

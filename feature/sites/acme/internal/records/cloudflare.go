@@ -18,7 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/netutil"
 )
 
 // Cloudflare is a [Provider] for the zones of an account at Cloudflare. It calls the API itself, since libdns has neither its
@@ -225,7 +225,7 @@ func (p *Cloudflare) call(ctx context.Context, path string, body []byte, result 
 	defer response.Body.Close()
 
 	if response.StatusCode == http.StatusTooManyRequests {
-		wait := cmp.Or(retryafter.Of(response.Header, time.Now()), blockTime)
+		wait := cmp.Or(netutil.RetryAfter(response.Header, time.Now()), blockTime)
 		p.limited = &RateLimited{error: p.failure(response.Status), Wait: wait}
 		return p.limited
 	}

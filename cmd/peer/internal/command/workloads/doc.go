@@ -1,2 +1,0 @@
-// Package workloads implements the commands that run a job and that spread pods.
-package workloads

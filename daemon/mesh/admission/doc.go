@@ -1,2 +1,0 @@
-// Package admission lets new machines into the cluster: it redeems their tokens, passes them on to their sponsors, and calls them.
-package admission

@@ -1,2 +1,0 @@
-// Package secrets reads the values of secrets and configs for this machine's pods, registries and certificates.
-package secrets

@@ -1,2 +1,0 @@
-// Package settings watches the configs and secrets that configure parts of the peer.
-package settings
