@@ -25,11 +25,12 @@ const FieldParked = "status.loops.scheduler.parked"
 // Parked reports whether a pod has [FieldParked].
 func Parked(pod *lifecycle.Object) bool { return pod.Results["schedule"].Outputs.Has(FieldParked) }
 
-// Parks reports whether a machine is drained, and keeps its tied pods.
+// Parks reports whether a machine is drained, and keeps its tied pods. During a drain, the caller is evaluated again at each
+// change of any machine.
 func Parks(c lifecycle.Cluster, machine string) bool {
 	m, ok := drained(c, machine)
 	if ok {
-		c.Follow(m.Key)
+		c.Follow(api.Key{Kind: "Machine"})
 	}
 	return ok && !m.Fields.Bool(FieldEvict)
 }
