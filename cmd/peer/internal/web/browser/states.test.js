@@ -238,7 +238,7 @@ test("a viewer is offered no way back", async (t) => {
   assert.equal(await page.getByRole("button", { name: "Roll back to this" }).count(), 0);
 });
 
-test("a project's page says that an older peer lists no revisions", async (t) => {
+test("a project's page says so if it has no revisions", async (t) => {
   const page = await showProject(t, { revisions: [], entries: [revisions[0].changes[0]] }, true);
-  await page.getByText("older release").waitFor();
+  await page.getByText("No revisions to show").waitFor();
 });

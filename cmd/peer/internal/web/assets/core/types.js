@@ -14,7 +14,7 @@
  * @typedef {{
  *   object: Item, severity: string, pods: PodGroup[], urls?: string[], state?: string, ready?: number, wanted?: number,
  *   fork?: {source: string, endsMs: string}
- * }} Summary that of an older peer has no state
+ * }} Summary
  * @typedef {{
  *   object: Key, code: string, severity: string, rule: string, remedy: string, command: string, sinceMs: string,
  *   figures: Record<string, string>, headline?: string, detail?: string, causeId?: string

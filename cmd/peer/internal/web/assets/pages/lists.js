@@ -60,8 +60,7 @@ export const lists = [
     page: "apps", title: "Apps", kinds: ["Deployment", "Pod"], empty: "",
     columns: [
       ...appColumns,
-      // An older peer sends neither the state nor the replicas.
-      { title: "Replicas", style: "minor", cell: (s) => s.state && html`<${Replicas} of=${s.object} />` },
+      { title: "Replicas", style: "minor", cell: (s) => html`<${Replicas} of=${s.object} />` },
       {
         title: "Image", style: "minor",
         cell: (s) => images(s.object.fields).map((image) => html`<span class="image muted">${short(image)}</span>`),
@@ -167,7 +166,7 @@ export function List({ list }) {
   const [filter, setFilter] = useState("");
   const all = rowsOf(useCluster(), list);
   /** @param {Summary} s */
-  const words = (s) => [rowKey(s), s.object.key.namespace, s.state || s.object.phase, ...(s.urls ?? [])].join(" ");
+  const words = (s) => [rowKey(s), s.object.key.namespace, s.state, ...(s.urls ?? [])].join(" ");
   const rows = all.filter((s) => s.object.key.name && words(s).includes(filter.toLowerCase()));
   const folded = all.filter((s) => !s.object.key.name);
 

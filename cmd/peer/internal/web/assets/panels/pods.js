@@ -30,8 +30,7 @@ export function PodBar({ of }) {
   const all = podCount(of);
   if (all === 0) return html`<${None} />`;
 
-  const working = of.pods.filter((g) => g.verdict === "converged" && g.phase !== "stopped").reduce((sum, g) => sum + g.count, 0);
-  const [ready = 0, wanted = 0] = of.state ? [of.ready, of.wanted] : [working, all]; // an older peer does not count them
+  const { ready = 0, wanted = 0 } = of;
   return html`<span class="meter" title=${of.pods.map((g) => `${g.count} ${g.phase}`).join(", ")}>
     <span class="track">
       ${groupsOf(of).reverse().map((g) => html`<span class=${toneIn(cluster, of, g)} style=${{ flex: g.count }} />`)}

@@ -26,7 +26,7 @@ const verbTones = { Change: "warning", Delete: "critical", Restore: "good", Keep
 const hasFailed = (revision) => revision.outcome === "failed" || revision.outcome === "undone";
 
 /**
- * Returns a project's revisions, oldest first, and keeps them up to date. An older peer answers with none.
+ * Returns a project's revisions, oldest first, and keeps them up to date.
  * @param {string} project
  * @returns {import("../core/answer.js").Answer<{revisions: Revision[]}>}
  */
@@ -114,9 +114,7 @@ export function Revisions({ project }) {
 
   /** @param {{revisions: Revision[]}} answer */
   const list = ({ revisions }) => {
-    if (revisions.length === 0) {
-      return html`<${Empty} title="No revisions to show">A peer with an older release lists none; run <code>peer upgrade</code>.<//>`;
-    }
+    if (revisions.length === 0) return html`<${Empty} title="No revisions to show" />`;
     return html`${revisions.slice(-shown).reverse().map((revision, i) => html`
         <${Entry} key=${revision.changeSet} of=${revision} open=${i < 3}>
           ${right.value?.allowed && !revision.newest && !hasFailed(revision) && revision.outcome !== "deleted"

@@ -11,7 +11,7 @@ import { hrefOf, hrefOfProject } from "../core/route.js";
 export const Badge = ({ tone, children }) => html`<span class="badge ${tone}">${children}</span>`;
 
 /**
- * Shows the state of an object. An older peer sends only the phase, which may hide its trouble.
+ * Shows the state of an object. One that the overview lacks has only its phase, which may hide its trouble.
  * @param {{of: Summary}} props
  */
 export function State({ of }) {
