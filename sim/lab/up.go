@@ -18,13 +18,14 @@ import (
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/sites"
 	"starling.dev/starling/feature/volumes/shares"
+	"starling.dev/starling/peer/identity"
 )
 
 // startTimeout bounds how long a machine may take to become ready.
 const startTimeout = 60 * time.Second
 
-// gossipTimeout bounds how long a new lab waits for its machines to learn of each other.
-const gossipTimeout = 30 * time.Second
+// formingTimeout bounds how long a new lab waits for its machines to learn of each other, and for its voters.
+const formingTimeout = 30 * time.Second
 
 // Up creates the lab: the LAN, the first machine, and then the others, which join one by one. If the lab
 // exists, Up starts it with its old configuration.
@@ -61,26 +62,44 @@ func (l *Lab) Up(ctx context.Context) error {
 		}
 	}
 	if isNew {
-		awaitGossip(ctx, l)
+		l.awaitCluster(ctx)
 	}
 	return ctx.Err()
 }
 
-// awaitGossip waits until every machine has heard of all others, so that the next command finds none silent. It gives up after
-// gossipTimeout: the machines of some layouts can't reach each other, and the lab is there to show that.
-func awaitGossip(ctx context.Context, l *Lab) {
-	ctx, cancel := context.WithTimeout(ctx, gossipTimeout)
+// awaitCluster waits until every machine has heard of all others and the voters can vote, so that the next command finds none silent,
+// and may take one away. It gives up after formingTimeout: the machines of some layouts can't reach each other, and the lab is there
+// to show that.
+func (l *Lab) awaitCluster(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, formingTimeout)
 	defer cancel()
 
-	isUnknown := func(m *apiv1.MachineInfo) bool { return !m.GetAlive() || m.GetVersion() == "" }
 	for n := 1; n <= l.state.Nodes && ctx.Err() == nil; {
-		got, _ := l.Client(n).Machines(ctx, &apiv1.MachinesRequest{}) // after an error, the list is empty
-		if list := got.GetMachines(); len(list) >= l.state.Nodes && !slices.ContainsFunc(list, isUnknown) {
+		if l.knowsAll(ctx, n) && l.canVote(ctx, n) {
 			n++
 		} else {
 			time.Sleep(50 * time.Millisecond)
 		}
 	}
+}
+
+func (l *Lab) knowsAll(ctx context.Context, n int) bool {
+	got, _ := l.Client(n).Machines(ctx, &apiv1.MachinesRequest{}) // after an error, the list is empty
+	isUnknown := func(m *apiv1.MachineInfo) bool { return !m.GetAlive() || m.GetVersion() == "" }
+	return len(got.GetMachines()) >= l.state.Nodes && !slices.ContainsFunc(got.GetMachines(), isUnknown)
+}
+
+// canVote reports whether machine n knows that the lab's managers fill the seats of the voters, and that all of them can vote. A new
+// voter first copies the registers of the earlier ones. It is true for a member, which takes no part in that.
+func (l *Lab) canVote(ctx context.Context, n int) bool {
+	managers := l.state.Nodes - l.state.Members
+	if n > managers {
+		return true
+	}
+
+	seats := min(managers, identity.MaxVoters)
+	got, err := l.Client(n).Debug(ctx, &apiv1.DebugRequest{})
+	return err == nil && got.GetFigures()["voters"] == int64(seats) && int(got.GetView().GetVoters()) == seats
 }
 
 // bring starts machine n. A new machine joins through the first one.

@@ -25,7 +25,6 @@ func withDisks(t *testing.T, size int64) (c *cluster, dir string) {
 	check(t, err)
 	*c.lab = *l
 	c.boot(t)
-	c.awaitVoters(t)
 	return c, dir
 }
 
