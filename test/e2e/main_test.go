@@ -13,12 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/name"
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/feature/containers/testimage"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -63,7 +59,7 @@ func runAll(m *testing.M) int {
 	if err := os.Chmod(dir, 0o755); err != nil { // one test runs the program as nobody
 		return failed(err)
 	}
-	unlock, err := lock(labName)
+	unlock, err := lock(filepath.Join(os.TempDir(), "starling-"+labName+".lock"))
 	if err != nil {
 		return failed(err)
 	}
@@ -87,9 +83,9 @@ func (c *cluster) printLogs() {
 	}
 }
 
-// lock waits until no other run of these tests holds the named lock.
-func lock(name string) (unlock func() error, err error) {
-	f, err := os.OpenFile(filepath.Join(os.TempDir(), "starling-"+name+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+// lock waits until no other run of these tests holds the lock of a file.
+func lock(file string) (unlock func() error, err error) {
+	f, err := os.OpenFile(file, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -102,38 +98,6 @@ func lock(name string) (unlock func() error, err error) {
 func failed(err error) int {
 	fmt.Fprintln(os.Stderr, "e2e:", err)
 	return 1
-}
-
-// build compiles the program and builds the images that the pods run.
-func (c *cluster) build(ctx context.Context) error {
-	hello := filepath.Join(c.dir, "hello")
-	if err := compile(ctx, c.peer, "dev"); err != nil {
-		return err
-	}
-	if err := testimage.Compile(ctx, "../..", "./examples/hello", hello); err != nil {
-		return err
-	}
-	image, err := testimage.Image(testimage.Options{Binary: hello})
-	if err != nil {
-		return err
-	}
-	first, second := name.MustParseReference(helloImage), name.MustParseReference(helloAgain)
-	return errors.Join(
-		tarball.WriteToFile(c.archive(helloImage), first, image),
-		tarball.WriteToFile(c.archive(helloAgain), second, image),
-		tarball.MultiRefWriteToFile(c.archive(bothImages), map[name.Reference]v1.Image{first: image, second: image}),
-	)
-}
-
-// compile builds the program with a version.
-func compile(ctx context.Context, file, version string) error {
-	flags := "-s -w -X main.version=" + version
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", file, "../../cmd/peer")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if printed, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the program: %w\n%s", err, printed)
-	}
-	return nil
 }
 
 // newLab returns an empty lab, and its directory. Its machines run the given program once it is up. When the test ends, the lab is
@@ -199,14 +163,8 @@ func need(t testing.TB) *cluster {
 	for n := 1; n <= machines; n++ {
 		c.must(t, n, "image", "load", "-f", c.archive(bothImages))
 	}
-	c.awaitVoters(t)
 	return c
 }
 
-// takeCores begins a test whose load fills the cores. Such tests take turns, even in different lanes.
-func takeCores(t *testing.T) {
-	t.Helper()
-	unlock, err := lock("cores")
-	check(t, err)
-	t.Cleanup(func() { check(t, unlock()) })
-}
+// takeCores marks a test whose load fills the cores. scripts/test runs such tests one by one, before all others that need root.
+func takeCores(*testing.T) {}

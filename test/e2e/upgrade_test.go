@@ -89,7 +89,7 @@ func previousProgram(t *testing.T) string {
 		return program
 	}
 	program := filepath.Join(t.TempDir(), "peer")
-	check(t, compat.Build(t.Context(), "../..", compat.Latest, program))
+	check(t, buildOnce("peer-previous", program, func(file string) error { return compat.Build(t.Context(), "../..", compat.Latest, file) }))
 	return program
 }
 
