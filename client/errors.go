@@ -47,10 +47,12 @@ func (e *NoPeerError) Unwrap() error { return e.Err }
 // errEnded describes a call whose connection broke. A peer also closes the connections of a user whose rights have changed.
 var errEnded = errors.New("the peer ended before it answered, or your rights have changed; ask again")
 
+var errUnknownCall = errors.New("the peer does not know this command; it runs another version of the program")
+
 // AsError converts an error of a call for people. It returns an *api.Error for an error that the peer returned,
 // and a *NoPeerError if no peer could be reached. It returns other errors unchanged.
 func AsError(err error) error {
-	if errors.Is(err, errEnded) {
+	if errors.Is(err, errEnded) || errors.Is(err, errUnknownCall) {
 		return err
 	}
 	if none := (*NoPeerError)(nil); errors.As(err, &none) && api.CodeOf(none) != api.Internal {
@@ -72,7 +74,7 @@ func AsError(err error) error {
 	}
 	switch {
 	case rpc.LacksCall(said):
-		return fmt.Errorf("the peer does not know this command; it runs another version of the program: %w", err)
+		return fmt.Errorf("%w: %w", errUnknownCall, err)
 	case connect.IsWireError(said):
 		return &api.Error{Code: api.Internal, Message: said.Message(), Cause: err}
 	case said.Code() == connect.CodeUnavailable, errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):

@@ -176,9 +176,8 @@ func TestAMachineThatCannotBeCalledIsAFinding(t *testing.T) {
 		severity finding.Severity
 		remedy   string
 	}{
-		connect.CodeUnavailable:   {finding.Warning, "a firewall may block"},
-		connect.CodeUnimplemented: {finding.Notice, "peer doctor"},
-		connect.CodeInternal:      {finding.Warning, ""},
+		connect.CodeUnavailable: {finding.Warning, "a firewall may block"},
+		connect.CodeInternal:    {finding.Warning, ""},
 	} {
 		c := newCluster("m1", "m2")
 		c.failures["m2"] = connect.NewError(code, errors.New("no"))

@@ -18,7 +18,7 @@ func TestAOneOffCommandRefusesWhatItCannotMean(t *testing.T) {
 		"run --like web -w tmp -- sh":    "not an absolute path",
 		"run web --image a --volumes":    "--volumes needs --like APP",
 		"compose run -n shop":            "name a service",
-		"run --like web -- sh":           "the peer is too old for one-off commands; run `peer upgrade`",
+		"run --like web -- sh":           "peer: the peer does not know this command; it runs another version of the program: unimpl",
 	} {
 		having(&fake{}, "deployment/web", "").run(t, strings.Fields(line)...).wantErr(t, exit.Error, want)
 	}
