@@ -22,7 +22,7 @@ type document struct {
 	typed    map[string]string   // the text of each number and truth value, by path
 	problems []Problem
 	found    bool // the document is not empty
-	secret   bool // it looks like a Secret, so problems must not quote it
+	secret   bool // it may hold secrets, so problems must not quote it
 	listed   bool // it is an item of a list in JSON
 	exported bool // it has the form of `peer get -o json`
 	expanded int  // bytes of the paths and values read so far, with those of an alias each time
@@ -47,12 +47,15 @@ func newDocument(file string, line int, text string) *document {
 // or is a listed object that a loop created; another cluster's loops create their own.
 func (d *document) parse() (found bool) {
 	d.lines = strings.Split(d.text, "\n")
-	d.secret = secretKind.MatchString(d.text)
+	isSecret := secretKind.MatchString(d.text)
 
+	d.secret = isSecret || !kindLine.MatchString(d.text) // broken text without a kind may be a Compose file, with passwords
 	body := d.body()
 	if body == nil {
 		return false
 	}
+
+	d.secret = isSecret
 	if body.Kind != yaml.MappingNode {
 		d.fault(body, "", "a document is a map; begin it with kind: and name:")
 		return false

@@ -124,16 +124,6 @@ func (d *document) member(path string, n *yaml.Node, i, depth int) (member, bool
 		d.fault(key, path, "write the key as plain text; "+needsQuotes(d.characterAt(key)))
 		return member{}, false
 	}
-
-	// To YAML, {http:8080} has a key without a value. No field takes that, and the meaning is clear.
-	name, rest, _ := strings.Cut(key.Value, ":")
-	if n.Style&yaml.FlowStyle != 0 && key.Style == 0 && isOmitted(value) && rest != "" {
-		if strings.ContainsAny(rest[:1], `"'&*!`) { // spaceColons could not tell where the value ends
-			d.fault(key, Child(path, name), "write a space after the colon")
-			return member{}, false
-		}
-		return member{name, key, &yaml.Node{Kind: yaml.ScalarNode, Value: rest, Line: key.Line, Column: key.Column + len(name) + 1}}, true
-	}
 	return member{key.Value, key, value}, true
 }
 

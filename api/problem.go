@@ -24,7 +24,7 @@ type Position struct {
 	Line, Column int
 	// Source is the text of the line.
 	Source string
-	// secret is true in the document of a Secret. Source is empty then.
+	// secret is true in a document that may hold secrets. Source is empty then.
 	secret bool
 }
 

@@ -15,7 +15,10 @@ const maxDocument = 8 * MaxSpec
 // maxDocuments is the maximum number of documents in a file.
 const maxDocuments = 50_000
 
-var secretKind = regexp.MustCompile(`(?i)\bkind["']?\s*:\s*["']?secrets?\b`)
+var (
+	secretKind = regexp.MustCompile(`(?i)\bkind["']?\s*:\s*["']?secrets?\b`)
+	kindLine   = regexp.MustCompile(`(?m)^kind:`)
+)
 
 // readDocuments parses a file. It fails if the file is no text or exceeds a limit. All other faults
 // are problems of the documents.

@@ -3,9 +3,10 @@ package api
 import (
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
@@ -15,53 +16,84 @@ import (
 // versionLine matches the directive for the next document. Every version is read as YAML 1.2.
 var versionLine = regexp.MustCompile(`(\A(?:#.*\n|\n)*|\n\.\.\.\n)%YAML 1\.\d\n(?:#.*\n|\n)*\z`)
 
-// body runs the YAML parser. It returns nil if the document is empty or has a fault. If that
-// third-party parser panics, only this document is refused.
-func (d *document) body() (body *yaml.Node) {
-	defer func() {
-		if r := recover(); r != nil {
-			d.fault(nil, "", "the document can't be read as YAML")
-			body = nil
-		}
-	}()
+// needsEscape reports whether YAML forbids a character, or the parser would take it for a line break, as YAML 1.1 does.
+func needsEscape(r rune) bool {
+	return (r < ' ' && r != '\t') || strings.ContainsRune("\u0085\u2028\u2029\ufffe\uffff", r)
+}
 
+// body parses the document, once. It returns nil if the document is empty or has a fault.
+func (d *document) body() (body *yaml.Node) {
 	text := d.text
 	if strings.Contains(text, "%YAML") {
 		text = versionLine.ReplaceAllString(text, "$1")
 	}
 
-	mask, ok := newMask(text)
-	if !ok {
-		d.fault(nil, "", "the document has characters of every plane of Unicode; encode binary data, for example with base64")
+	if rest, ok := strings.CutPrefix(text, "---"); ok && textfile.IsJSON(rest) {
+		text = "   " + rest // the columns stay
+	}
+	if !textfile.IsJSON(text) && !d.checkCharacters() {
 		return nil
 	}
 
-	if spaced := spaceColons(spaceComments(text, mask), mask); spaced != text {
-		text, d.lines = spaced, strings.Split(spaced, "\n") // the parser's columns refer to these lines
-	}
-
-	dec := yaml.NewDecoder(strings.NewReader(mask.hide(text)))
-	for {
-		var doc yaml.Node
-		err := dec.Decode(&doc)
-		if errors.Is(err, io.EOF) {
-			return body
-		}
-		if err != nil {
+	for root, err := range textfile.Documents(text) {
+		switch {
+		case err != nil:
 			d.syntaxFault(err)
 			return nil
-		}
-
-		if len(doc.Content) == 0 || isOmitted(doc.Content[0]) {
-			continue
-		}
-		if body != nil {
-			d.fault(doc.Content[0], "", "another document begins here; separate documents with a line ---")
+		case isOmitted(root):
+		case body != nil:
+			d.fault(root, "", "another document begins here; separate documents with a line ---")
 			return nil
+		case !d.checkColons(root):
+			return nil
+		default:
+			body = root
 		}
-		body = doc.Content[0]
-		mask.restore(body)
 	}
+	return body
+}
+
+// checkCharacters reports the first character that needs an escape. It returns true if there is none.
+func (d *document) checkCharacters() bool {
+	for i, line := range d.lines {
+		if at := strings.IndexFunc(line, needsEscape); at >= 0 {
+			r, _ := utf8.DecodeRuneInString(line[at:])
+			d.fault(&yaml.Node{Line: i + 1, Column: 1 + utf8.RuneCountInString(line[:at])}, "",
+				fmt.Sprintf(`the line has the invisible character %U; remove it, or write \u%04x between double quotes`, r, r))
+			return false
+		}
+	}
+	return true
+}
+
+// Advice for colons between brackets.
+const (
+	needsSpace = "write a space after the colon"
+	looseColon = "text with : at its end or before a space needs quotes around it"
+)
+
+// checkColons reports the first colon between brackets that YAML reads otherwise than people mean it. It returns true if there is none.
+// In {http:8080} and {A:"x: y"} the colon is a part of the key, and [--bind, ::] ends with a map.
+func (d *document) checkColons(n *yaml.Node) bool {
+	for i, child := range n.Content {
+		if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 && i%2 == 0 && child.Style == 0 {
+			_, rest, _ := strings.Cut(child.Value, ":")
+			lacksValue, lacksBraces := isOmitted(n.Content[i+1]), n.Line == child.Line && n.Column == child.Column
+
+			switch {
+			case lacksValue && lacksBraces:
+				d.fault(child, "", looseColon)
+				return false
+			case rest != "" && (lacksValue || strings.ContainsAny(rest[:1], `"'&*!`)):
+				d.fault(child, "", needsSpace)
+				return false
+			}
+		}
+		if !d.checkColons(child) {
+			return false
+		}
+	}
+	return true
 }
 
 // isOmitted reports whether nothing is written in the place of a node.
@@ -84,13 +116,20 @@ func (d *document) syntaxFault(err error) {
 	}
 
 	message, blanks := failed.Message, textfile.BlankAdvice(d.text, at.Line)
+	previous := d.characterAt(&yaml.Node{Line: at.Line, Column: at.Column - 1})
 	switch first := d.characterAt(begin); {
 	case first == '*' && failed.Stage == yaml.ComposerStage:
 		at, message = begin, "this document has no such anchor; "+needsQuotes(first)
-	case strings.ContainsRune("*&!@`", first):
+	case strings.ContainsRune("*&!@`,?", first), strings.Contains(message, "cannot start any token") && unicode.IsPunct(first):
 		at, message = begin, needsQuotes(first)
+	case first == '{' && d.characterAt(at) == ':':
+		message = looseColon
+	case first == '{' && previous == ':':
+		message = needsSpace
 	case blanks != "":
 		message = blanks
+	case first == '"' && strings.Contains(message, "invalid Unicode"):
+		message += `; write the character itself, or one escape such as \U0001F600`
 	case first == '"' && strings.Contains(message, "escape"): // the YAML parser's errors have no codes
 		message += `; write \\ for a backslash, or use single quotes`
 	case (first == '"' || first == '\'') && failed.Stage == yaml.ScannerStage && begin != at:

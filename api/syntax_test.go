@@ -3,6 +3,7 @@ package api_test
 import (
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,17 +19,17 @@ import (
 // TestTextAsWritten reads each notation in the middle of a document, at its end, and in every encoding.
 func TestTextAsWritten(t *testing.T) {
 	for written, want := range map[string]string{
-		"|\n      a\n":                      "a\n",
-		"|+\n      a\n\n":                   "a\n\n",
-		"|-\n      a  \n":                   "a  ",
-		">\n      a\n        \n\n      b\n": "a\n  \n\nb\n",
-		"|\n      \ta\x1b\u0085\u2028😀\n":   "\ta\x1b\u0085\u2028😀\n",
-		"%h %l\n":                           "%h %l",
-		",\n":                               ",",
-		"a\tb\n":                            "a\tb",
-		"\"a\tb\"\n":                        "a\tb",
-		`'\ud83d\ude00'` + "\n":             `\ud83d\ude00`,
-		`"\udbc0\udc01\U000F0001"` + "\n":   "\U00100001\U000F0001",
+		"|\n      a\n":                          "a\n",
+		"|+\n      a\n\n":                       "a\n\n",
+		"|-\n      a  \n":                       "a  ",
+		">\n      a\n        \n\n      b\n":     "a\n  \n\nb\n",
+		"|\n      \ta\x7f\u200f\ufeff\ufffd😀\n": "\ta\x7f\u200f\ufeff\ufffd😀\n",
+		`"\e\u0085\u2028"` + "\n":               "\x1b\u0085\u2028",
+		"?a:,b-]%\n":                            "?a:,b-]%",
+		"a\tb\n":                                "a\tb",
+		"\"a\tb\"\n":                            "a\tb",
+		`'\ud83d\ude00'` + "\n":                 `\ud83d\ude00`,
+		`"\U00100001\U000F0001"` + "\n":         "\U00100001\U000F0001",
 		"a" + strings.Repeat("[-", 500) + strings.Repeat("-", 500) + "\n": "a" + strings.Repeat("[-", 500) + strings.Repeat("-", 500),
 	} {
 		for _, after := range []string{"", "    z: z\n", "---\nkind: Machine\nname: m\n", "...\n"} {
@@ -44,27 +45,59 @@ func TestTextAsWritten(t *testing.T) {
 	}
 }
 
-func TestACommentMayFollowAQuoteOrABracketDirectly(t *testing.T) {
-	specs, err := builtin.ParseYAML("x", []byte(`kind: Config
-name: a
-spec:
-  files: {f: "é]#"}#one
-  values:
-    double: "a'#b"#two
-    single: 'c'#three
-    plain: d"#e
-    block: |
-      "f"#g
-`))
-	if err != nil {
-		t.Fatal(err)
+func TestUnclearTextGetsItsCauseAndNoValue(t *testing.T) {
+	for written, want := range map[string]string{
+		`"hunter2"#c`:              "comment without preceding whitespace",
+		`[hunter2]#c`:              "comment without preceding whitespace",
+		"%hunter2":                 "begins with % needs quotes",
+		"?":                        "begins with ? needs quotes",
+		",":                        "begins with , needs quotes",
+		"[hunter2, -]":             "begins with - needs quotes",
+		"[hunter2, ::]":            "with : at its end",
+		"[hunter2:, a]":            "with : at its end",
+		"{a: hunter2:}":            "with : at its end",
+		"{a: ::}":                  "with : at its end",
+		"hunter2\x1b":              `U+001B; remove it, or write \u001b`,
+		"\"hunter2\u0085b\"":       "U+0085",
+		"hunter2 # \u2028    g: h": "U+2028",
+		`"hunter2\ud83d\ude00"`:    "write the character itself",
+		"{a:hunter2}":              "space after the colon",
+		`{a:"x, hunter2"}`:         "space after the colon",
+		`{a:'hunter2: y'}`:         "space after the colon",
+		`{a:"hunter2"c}`:           "space after the colon",
+		"{a:[hunter2]}":            "space after the colon",
+		"{a:{b: hunter2}}":         "space after the colon",
+		"{<<:*hunter2}":            "space after the colon",
+	} {
+		for _, head := range []string{"kind: Secret\nname: a\nspec:\n  values:\n", "name: a\nservices:\n  a:\n   environment:\n"} {
+			_, err := builtin.ParseYAML("x", []byte(head+"    f: "+written+"\n"))
+			got := fmt.Sprint(err)
+			if !strings.Contains(got, "x:5:") || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+				t.Errorf("%q: got %s, want %q", written, got, want)
+			}
+		}
+	}
+}
+
+func TestJSONIsReadAsJSON(t *testing.T) {
+	const config = "{\n\t\"kind\":\"Config\", \"name\"\n:\"a\", \"spec\": {\"files\": {\"f\": \"\\ud83d\\ude00\\/\u0085 \u2028\uffff\"}}}"
+
+	for _, text := range []string{config, "[" + config + "]", "kind: Machine\nname: m\n---\n" + config} {
+		for encoding, data := range encodings(text) {
+			specs, err := builtin.ParseYAML("x", data)
+			if err != nil || specs[len(specs)-1].Fields.String("spec.files.f") != "😀/\u0085 \u2028\uffff" {
+				t.Errorf("%q in %s: %v, %v", text, encoding, specs, err)
+			}
+		}
 	}
 
-	for path, want := range map[string]string{
-		"files.f": "é]#", "values.double": "a'#b", "values.single": "c", "values.plain": `d"#e`, "values.block": "\"f\"#g\n",
+	for members, want := range map[string]string{
+		`"note": "é", "name": "b"`: "x:2:15: name: duplicate key; the first one is in line 1",
+		`"note": "\ud83d"`:         "invalid Unicode",
 	} {
-		if got := specs[0].Fields.String("spec." + path); got != want {
-			t.Errorf("%s is %q, want %q", path, got, want)
+		_, err := builtin.ParseYAML("x", []byte("{\"kind\": \"Machine\", \"name\": \"a\",\n "+members+"}"))
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", members, err, want)
 		}
 	}
 }
@@ -78,11 +111,10 @@ func encodings(text string) map[string][]byte {
 	}
 
 	return map[string][]byte{
-		"UTF-8":            []byte(text),
-		"Notepad's UTF-8":  []byte("\ufeff" + strings.ReplaceAll(text, "\n", "\r\n")),
-		"UTF-16":           wide(binary.LittleEndian, "\ufeff"+text),
-		"UTF-16BE":         wide(binary.BigEndian, "\ufeff"+text),
-		"UTF-16LE, no BOM": wide(binary.LittleEndian, text),
+		"UTF-8":           []byte(text),
+		"Notepad's UTF-8": []byte("\ufeff" + strings.ReplaceAll(text, "\n", "\r\n")),
+		"UTF-16":          wide(binary.LittleEndian, "\ufeff"+text),
+		"UTF-16BE":        wide(binary.BigEndian, "\ufeff"+text),
 	}
 }
 
@@ -92,9 +124,8 @@ func encodings(text string) map[string][]byte {
 func TestAgreesWithJSON(t *testing.T) {
 	agrees(t, "own", "- &a {b: [1, x, ~]}\n- ? k\n  : *a\n- >-\n  one\n  two\n", `[{"b":[1,"x",null]}, {"k":{"b":[1,"x",null]}}, "one two"]`)
 
-	// These have wrongly indented brackets, quotes or comments, a directive without a document, or - between brackets.
-	tolerated := []string{"9C9N", "QB6E", "S98Z", "DK95/01", "Y79Y/003", "9MMA", "G5U8", "YJV2"}
-	tolerated = append(tolerated, "SU5Z", "9JBA") // a comment right after a quote or a bracket
+	// These have wrongly indented brackets, quotes or comments, or a directive without a document.
+	tolerated := []string{"9C9N", "QB6E", "S98Z", "DK95/01", "Y79Y/003", "9MMA"}
 	const suite = "../../shared/yaml-test-suite/"
 
 	_ = fs.WalkDir(os.DirFS(suite), ".", func(path string, _ fs.DirEntry, err error) error {
@@ -148,20 +179,13 @@ func agrees(t *testing.T, name, text, meaning string) {
 	}
 }
 
-func TestColonWithoutSpaceBetweenBraces(t *testing.T) {
+func TestPunctuationInTextStays(t *testing.T) {
 	for text, meaning := range map[string]string{
-		`env: {A:"hunter2", B:'it''s', C:"x, y: #z", D:""}`:    `{"env": {"A": "hunter2", "B": "it's", "C": "x, y: #z", "D": ""}}`,
-		`{args:[a, b], resources:{memory: 64Mi}, a:{b:{c:1}}}`: `{"args": ["a", "b"], "resources": {"memory": "64Mi"}, "a": {"b": {"c": 1}}}`,
-		`{a:&x {b:"1"}, c:{<<:*x}, "d":"e", f:g:"h"}`:          `{"a": {"b": "1"}, "c": {"b": "1"}, "d": "e", "f": "g:\"h\""}`,
-
-		`{a:'{b:"c"}', d: "e:", f: g:'h', i: [j:'k']} # {l:"`:  `{"a": "{b:\"c\"}", "d": "e:", "f": "g:'h'", "i": ["j:'k'"]}`,
-		"a: |\n  {b:'c'}\nd: e {f:[g]}\n  {h:'i'}\nj: {k:'l'}": `{"a": "{b:'c'}\n", "d": "e {f:[g]} {h:'i'}", "j": {"k": "l"}}`,
+		`{"d":"e", f: g:"h", i:j: k, l: [:80, ?x, a?]}`:        `{"d": "e", "f": "g:\"h\"", "i:j": "k", "l": [":80", "?x", "a?"]}`,
+		`{a: '{b:"c"}', d: "e:", f: g:'h', i: [j:'k']} # {l:"`: `{"a": "{b:\"c\"}", "d": "e:", "f": "g:'h'", "i": ["j:'k'"]}`,
+		"a: |\n  {b:'c'}\nd: e {f:[g]}\n  {h:'i'}":             `{"a": "{b:'c'}\n", "d": "e {f:[g]} {h:'i'}"}`,
+		"a: \"é]#\"\nb: d\"#e\nc: |\n  \"f\"#g\n":              `{"a": "é]#", "b": "d\"#e", "c": "\"f\"#g\n"}`,
 	} {
 		agrees(t, text, text, meaning)
-	}
-
-	_, fault := api.DocumentsAsJSON(`{a:"b"c}`)
-	if !strings.Contains(fault, "space after the colon") {
-		t.Errorf("a value with stray quotes gets %q", fault)
 	}
 }

@@ -2,11 +2,9 @@ package compose
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
@@ -32,7 +30,7 @@ type inspection struct {
 	nodes, bytes int
 }
 
-// file inspects a file and those that it refers to, and returns its content in UTF-8. Its paths are relative to dir.
+// file inspects a file and those that it refers to, and returns its content as YAML in UTF-8. Its paths are relative to dir.
 func (c *inspection) file(path, dir string, variables types.Mapping) ([]byte, error) {
 	f, err := c.computer.Open(path)
 	if err != nil {
@@ -50,23 +48,31 @@ func (c *inspection) file(path, dir string, variables types.Mapping) ([]byte, er
 		return nil, err
 	}
 
-	if json.Valid([]byte(text)) {
-		text = textfile.ReplacePairs(text, textfile.DecodePair)
-	}
-
-	for dec := yaml.NewDecoder(strings.NewReader(text)); ; {
-		var doc yaml.Node
-		if err := dec.Decode(&doc); err != nil {
+	for root, err := range textfile.Documents(text) {
+		if err != nil {
 			return []byte(text), syntaxError(name, text, err)
 		}
 
-		if err := c.walk(name, "", &doc, 0); err != nil {
+		if err := c.walk(name, "", root, 1); err != nil {
 			return nil, err
 		}
-		if err := c.references(&doc, dir, variables); err != nil {
+		if err := c.references(root, dir, variables); err != nil {
 			return nil, err
+		}
+		if textfile.IsJSON(text) {
+			return asYAML(name, root)
 		}
 	}
+	return []byte(text), nil
+}
+
+// asYAML returns the tree of a file in JSON for the loader, which reads only YAML.
+func asYAML(name string, root *yaml.Node) ([]byte, error) {
+	err := root.Decode(new(any)) // the loader would name other lines for a duplicate key
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return yaml.Dump(root, yaml.WithLineWidth(-1))
 }
 
 // syntaxError returns advice for an error of the parser that wrong blanks have caused, or whose text would quote a value.
@@ -129,7 +135,7 @@ var textSetting = lazy.Regexp(`^\.services\..*?\.(?:environment|labels|args|anno
 
 // checkNotation notes a value that reaches the container in another form than it was written, as 0755 and 1.10 do.
 func (c *inspection) checkNotation(file, path string, n *yaml.Node) {
-	if n.Style != 0 || n.Tag == "!!str" || n.Tag == "!!null" {
+	if n.Style != 0 || n.ShortTag() == "!!str" || n.ShortTag() == "!!null" {
 		return
 	}
 

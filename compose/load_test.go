@@ -46,7 +46,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 
 	for _, content := range []string{
 		`{"services": {"a": {"image": "a", "command": "\ud83d\ude00"}}}`, "# c\n{services: {a: {image: a},}}",
-		"\ufeff" + plain, "\xff\xfe" + wide, wide, "{\n\t\"services\": {\"a\": {\"image\": \"a\"}}}",
+		"\ufeff" + plain, "\xff\xfe" + wide, "name: a\n---\n" + plain, "{\n\t\"services\": {\"a\": {\"image\": \"a\"}}}",
 	} {
 		if _, err := readProject(t, "compose.yaml", content); err != nil || !Is([]byte(content)) {
 			t.Errorf("%q: %v", content, err)
@@ -55,6 +55,26 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	for _, content := range []string{"\ufeffkind: Pod\nvolumes: {}", `{"kind": "Pod", "volumes": {}}`, `[{"services": {}}]`} {
 		if Is([]byte(content)) {
 			t.Errorf("%q counts as a Compose file", content)
+		}
+	}
+}
+
+func TestJSONIsReadAsJSON(t *testing.T) {
+	const head = "{\"services\": {\"a\": {\"image\": \"a\",\n"
+
+	p, err := readProject(t, "compose.yaml", head+`"environment": {"A": "\ud83d\ude00\/`+"\u0085 \u2028"+`", "B": "010", "C": null}}}}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"A": "😀/\u0085 \u2028", "B": "010"} {
+		if got := cluster(p.Objects).variable("a", name); got != want {
+			t.Errorf("%s is %q, want %q", name, got, want)
+		}
+	}
+
+	for members, want := range map[string]string{`"image": "b"`: "line 2", `"mem_limit": "x"`: "compose.yaml:2: "} {
+		if got := said(t, "compose.yaml", head+members+"}}}"); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %q", members, got, want)
 		}
 	}
 }

@@ -96,44 +96,28 @@ type Project struct {
 	workers   map[api.Key]worker
 }
 
-var (
-	composeKey = lazy.Regexp(`(?m)^["']?(services|include|volumes|networks)["']?\s*:`)
-	specKey    = lazy.Regexp(`(?m)^["']?kind["']?\s*:`)
-)
-
-// Is reports whether a file, in YAML or JSON, is a Compose file.
-func Is(content []byte) bool {
+// Is reports whether a file, in YAML or JSON, is a Compose file: it has a section of Compose, and no kind. Only the documents
+// before a fault count. The reader of specs reports the fault of any other file.
+func Is(content []byte) (found bool) {
 	text, err := textfile.Decode("", content)
 	if err != nil {
-		text = string(content) // Read reports the line
+		return false
 	}
 
-	text = text[:min(len(text), maxFile)] // Read refuses a longer one
-	text = strings.ReplaceAll(text, "\r", "\n")
-
-	if !composeKey().MatchString(text) && !specKey().MatchString(text) { // the keys may be between braces, or indented
-		text = topKeys(text)
+	for root, err := range textfile.Documents(text[:min(len(text), maxFile)]) { // Read refuses a longer one
+		if err != nil || root.Kind != yaml.MappingNode {
+			continue
+		}
+		for entry := range slices.Chunk(root.Content, 2) {
+			switch entry[0].Value {
+			case "kind":
+				return false
+			case "services", "include", "volumes", "networks":
+				found = true
+			}
+		}
 	}
-	return composeKey().MatchString(text) && !specKey().MatchString(text)
-}
-
-// topKeys returns a line for each top-level key of a file's first document.
-func topKeys(text string) string {
-	if strings.HasPrefix(strings.TrimSpace(text), "[") { // a list of specs, which may be long
-		return ""
-	}
-
-	var doc yaml.Node
-	err := yaml.NewDecoder(strings.NewReader(textfile.ReplacePairs(text, textfile.DecodePair))).Decode(&doc)
-	if err != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
-		return ""
-	}
-
-	var lines strings.Builder
-	for entry := range slices.Chunk(doc.Content[0].Content, 2) {
-		lines.WriteString(entry[0].Value + ":\n")
-	}
-	return lines.String()
+	return found
 }
 
 // Read reads the files, and those that they mount.

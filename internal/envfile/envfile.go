@@ -25,7 +25,7 @@ const (
 	MaxVariables = 256
 )
 
-// Hole stands for a variable without a value. No file contains it.
+// Hole stands for a variable without a value. No file contains it, since [textfile.DecodeUnchecked] refuses it.
 const Hole = "\x00"
 
 // Origin describes the line that gave a value.
@@ -121,10 +121,6 @@ func readText(open func(string) (io.ReadCloser, error), path, name string) (stri
 	}
 
 	text, err := textfile.DecodeUnchecked(name, data)
-	if err == nil && strings.Contains(text, Hole) {
-		return "", fmt.Errorf("%s is not text; write lines of the form NAME=VALUE", name)
-	}
-
 	if !strings.Contains(text, "\n") { // the line ends of old Macs
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}

@@ -1,7 +1,6 @@
 package textfile
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -33,25 +32,6 @@ func Escape(text string) string {
 		}
 	}
 	return b.String()
-}
-
-// surrogates also matches escaped backslashes, so that they begin no pair.
-var surrogates = regexp.MustCompile(`\\\\|\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}`)
-
-// ReplacePairs replaces each surrogate pair of JSON, such as \ud83d\ude00, which YAML parsers refuse.
-func ReplacePairs(text string, replace func(pair string) string) string {
-	return surrogates.ReplaceAllStringFunc(text, func(match string) string {
-		if match == `\\` {
-			return match
-		}
-		return replace(match)
-	})
-}
-
-// DecodePair returns the character of a pair that [ReplacePairs] has found.
-func DecodePair(pair string) (character string) {
-	_ = json.Unmarshal([]byte(`"`+pair+`"`), &character) // every pair is valid
-	return character
 }
 
 // BlankAdvice returns advice if the line in which a YAML parser failed looks right but has the wrong blanks, and otherwise "".
