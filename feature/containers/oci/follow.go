@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -30,56 +30,21 @@ func followLog(ctx context.Context, dir string, o LogOptions, each func(LogLine)
 	if err != nil {
 		return err
 	}
-	at, err := readSegments(ctx, dir, list, o, each)
-	for err == nil && ctx.Err() == nil {
-		waited, gone := notices.wait(ctx)
-		if gone {
-			return nil
-		}
-		err = at.advance(dir, waited, o.Since, matching(ctx, o, each))
+	r, err := readSegments(ctx, dir, list, o, each)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = ctx.Err()
-	}
-	return err
-}
 
-// advance reads the new lines in the cursor's segment and in the segments after it. patient
-// means that the last wait timed out.
-func (c *cursor) advance(dir string, patient bool, since time.Time, each func(LogLine) error) error {
-	for {
-		// List the segments before reading. Lines written before the next segment was
-		// opened are then read first.
-		list, err := segments(dir)
-		if err != nil {
+	r.isBounded = false
+	for ctx.Err() == nil {
+		if _, err := r.read(dir, math.MaxInt, false, matching(ctx, o, each)); err != nil {
 			return err
 		}
-		if err := c.read(dir, endOfFile, since, each); err != nil {
-			return err
-		}
-		next, ok := c.next(list, patient)
-		if !ok {
+		if gone := notices.wait(ctx); gone {
 			return nil
 		}
-		if !next.follows(c.at) {
-			c.joiner.skip()
-		}
-		*c = cursor{at: next, joiner: c.joiner}
 	}
-}
-
-// next returns the segment to continue with, if it is time to leave the current one. The
-// next segment of the same run follows at once. A later run follows once it has written
-// something and the current run has ended.
-func (c *cursor) next(list []segment, patient bool) (segment, bool) {
-	at := slices.IndexFunc(list, func(s segment) bool { return s.compare(c.at) > 0 })
-	if at < 0 {
-		return segment{}, false
-	}
-	next := list[at]
-	here := slices.ContainsFunc(list, func(s segment) bool { return s.compare(c.at) == 0 })
-	sameRun := next.Run == c.at.Run
-	return next, sameRun || !here || (next.Size > 0 && (c.ended || patient))
+	return ctx.Err()
 }
 
 // dirNotices reports changes in a directory.
@@ -101,22 +66,19 @@ func watchDir(dir string) (*dirNotices, error) {
 func (n *dirNotices) close() { n.file.Close() }
 
 // wait returns when something has changed or ctx ends, but at most after followPatience.
-// waited means that it timed out, gone that the directory was removed.
-func (n *dirNotices) wait(ctx context.Context) (waited, gone bool) {
+// gone means that the directory was removed.
+func (n *dirNotices) wait(ctx context.Context) (gone bool) {
 	if err := n.file.SetReadDeadline(time.Now().Add(followPatience)); err != nil {
-		return false, true
+		return true
 	}
 	stop := context.AfterFunc(ctx, func() { n.file.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
 	buffer := make([]byte, 4096)
 	read, err := n.file.Read(buffer)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return true, false
-	}
 	if err != nil {
-		return false, errors.Is(err, fs.ErrClosed)
+		return errors.Is(err, fs.ErrClosed)
 	}
-	return false, dirGone(buffer[:read])
+	return dirGone(buffer[:read])
 }
 
 // dirGone reports whether the directory itself was removed.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -50,8 +51,10 @@ type LogReader struct {
 
 	at     LogPosition
 	joiner lineJoiner
-	inLine bool   // the position may be inside a line, whose rest is skipped
-	only   uint64 // the only run that is read, or 0
+	inLine bool // the position may be inside a line, whose rest is skipped
+	// With isBounded, the reader reads only the segments in bounds, each up to its listed size.
+	isBounded bool
+	bounds    []segment
 }
 
 // ResumeLog returns a reader that continues at a position, and reports a gap if lines after it are gone.
@@ -59,19 +62,20 @@ func ResumeLog(at LogPosition) *LogReader {
 	return &LogReader{at: at, joiner: lineJoiner{run: at.Run, begun: true}}
 }
 
+// readerOf returns a reader for some segments as they were listed. It ends there, however the log grows.
+func readerOf(list []segment) *LogReader { return &LogReader{isBounded: true, bounds: list} }
+
 // LastOfLog returns a reader for about the last bytes of a log, or of the run before the latest. whole says that it skips nothing.
 func LastOfLog(dir string, bytes int64, previous bool) (r *LogReader, whole bool, err error) {
 	list, err := segments(dir)
 	r = &LogReader{}
 	if previous {
-		list, r.only = previousRun(list), ^uint64(0)
+		list = previousRun(list)
+		r = readerOf(list)
 	}
 
 	for _, s := range slices.Backward(list) {
 		r.at = LogPosition{Run: s.Run, Part: s.Part}
-		if previous {
-			r.only = s.Run
-		}
 		if s.Size > bytes {
 			r.at.Offset, r.inLine = s.Size-bytes-1, true // the byte before tells whether a line begins here
 			return r, false, nil
@@ -102,38 +106,52 @@ const (
 // Read calls each for the next lines, and stops after about portion bytes. With final, no further lines are expected, so it passes
 // on an unfinished line at the end, and never waits for a run.
 func (r *LogReader) Read(dir string, portion int, final bool, each func(LogLine)) (LogState, error) {
-	r.joiner.limit = r.MaxLine
-	pass := func(l LogLine) error {
+	return r.read(dir, portion, final, func(l LogLine) error {
 		each(l)
 		return nil
-	}
+	})
+}
 
+// read is like [LogReader.Read], and stops at the first error of each.
+func (r *LogReader) read(dir string, portion int, final bool, each func(LogLine) error) (_ LogState, err error) {
+	r.joiner.limit = r.MaxLine
 	for {
-		list, err := segments(dir) // first, so that the lines from before the next segment are read
+		list := r.bounds
+		if !r.isBounded {
+			list, err = segments(dir) // first, so that the lines from before the next segment are read
+		}
 		if err != nil {
 			return LogAtEnd, err
 		}
-		list = slices.DeleteFunc(list, func(s segment) bool { return r.only != 0 && s.Run != r.only })
 
-		written, err := r.readSegment(dir, &portion, pass)
+		current, later := segment{Run: r.at.Run, Part: r.at.Part}, list
+		end := int64(math.MaxInt64)
+		for len(later) > 0 && later[0].compare(current) <= 0 {
+			if r.isBounded {
+				end = later[0].Size
+			}
+			later = later[1:]
+		}
+
+		written, err := r.readSegment(dir, end, &portion, each)
 		if err != nil || portion <= 0 {
 			return LogMore, err
 		}
 
-		current := segment{Run: r.at.Run, Part: r.at.Part}
-		later := slices.DeleteFunc(list, func(s segment) bool { return s.compare(current) <= 0 })
+		mayGrow := !r.isBounded && !final && !r.at.Ended && time.Since(written).Abs() < followPatience
 		switch {
 		case !slices.ContainsFunc(later, func(s segment) bool { return s.Size > 0 }):
 			if final {
-				return LogAtEnd, r.joiner.flush(pass)
+				return LogAtEnd, r.joiner.flush(each)
 			}
 			return LogAtEnd, nil
-		case later[0].Run != current.Run && !r.at.Ended && !final && time.Since(written).Abs() < followPatience:
+		case later[0].Run != current.Run && mayGrow:
 			return LogWaiting, nil
 		}
 
 		vanished := written.IsZero() && !r.at.Ended && current.Run != 0
-		if (vanished || !later[0].follows(current)) && r.joiner.begun {
+		jumps := !r.isBounded && !later[0].follows(current)
+		if (vanished || jumps) && r.joiner.begun {
 			r.joiner.skip()
 			r.Gaps++
 		}
@@ -144,9 +162,9 @@ func (r *LogReader) Read(dir string, portion int, final bool, each func(LogLine)
 // segmentBuffers holds the *bufio.Reader of [LogReader].
 var segmentBuffers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 8<<10) }}
 
-// readSegment reads until the segment or the portion ends. It returns the time of the segment's last write, which is zero if
-// the segment is gone.
-func (r *LogReader) readSegment(dir string, portion *int, each func(LogLine) error) (time.Time, error) {
+// readSegment reads up to the offset end, or until the segment or the portion ends. It returns the time of the segment's last write,
+// which is zero if the segment is gone.
+func (r *LogReader) readSegment(dir string, end int64, portion *int, each func(LogLine) error) (time.Time, error) {
 	file, err := os.Open(filepath.Join(dir, segment{Run: r.at.Run, Part: r.at.Part}.name()))
 	if errors.Is(err, fs.ErrNotExist) {
 		return time.Time{}, nil
@@ -162,7 +180,7 @@ func (r *LogReader) readSegment(dir string, portion *int, each func(LogLine) err
 	}
 	lines := segmentBuffers.Get().(*bufio.Reader)
 	defer segmentBuffers.Put(lines)
-	lines.Reset(io.NewSectionReader(file, r.at.Offset, max(0, info.Size()-r.at.Offset)))
+	lines.Reset(io.NewSectionReader(file, r.at.Offset, max(0, min(end, info.Size())-r.at.Offset)))
 
 	for *portion > 0 {
 		line, err := lines.ReadBytes('\n')

@@ -1,16 +1,12 @@
 package oci
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"time"
@@ -79,19 +75,9 @@ func previousRun(list []segment) []segment {
 	return slices.DeleteFunc(list, func(s segment) bool { return s.Run != previous })
 }
 
-// cursor is a position in a log. Everything before it has been read.
-type cursor struct {
-	at     segment
-	offset int64
-	// ended means that the run's closing line has been read.
-	ended bool
-	// joiner has the lines that continue after this position.
-	joiner *lineJoiner
-}
-
-// readSegments reads whole segments and returns the position after them. It skips a segment
-// that was removed meanwhile. Unless the log is followed, a segment ends at its listed size.
-func readSegments(ctx context.Context, dir string, list []segment, o LogOptions, each func(LogLine) error) (cursor, error) {
+// readSegments passes on the selected lines of some segments, and returns the reader after them. It skips a segment that was
+// removed meanwhile.
+func readSegments(ctx context.Context, dir string, list []segment, o LogOptions, each func(LogLine) error) (*LogReader, error) {
 	take := each
 	var last []LogLine
 	if o.Tail > 0 {
@@ -103,90 +89,34 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 			return nil
 		}
 	}
-	take = matching(ctx, o, take)
-	follows := o.Follow && !o.Previous
-	at := cursor{joiner: &lineJoiner{}}
-	for _, s := range list {
-		if err := ctx.Err(); err != nil {
-			return at, err
-		}
 
-		end := s.Size
-		if follows {
-			end = endOfFile
-		}
-		at = cursor{at: s, joiner: at.joiner}
-		if err := at.read(dir, end, o.Since, take); err != nil {
-			return at, err
-		}
-	}
-	if !follows {
-		if err := at.joiner.flush(take); err != nil {
-			return at, err
-		}
+	r, follows := readerOf(list), o.Follow && !o.Previous
+	if _, err := r.read(dir, math.MaxInt, !follows, matching(ctx, o, take)); err != nil {
+		return nil, err
 	}
 	for _, l := range last {
 		if err := each(l); err != nil {
-			return at, err
+			return nil, err
 		}
 	}
-	return at, nil
+	return r, nil
 }
 
-// matching passes on the masked lines that Until and Grep select.
+// matching passes on the masked lines that Since, Until and Grep select, until the context ends.
 func matching(ctx context.Context, o LogOptions, each func(LogLine) error) func(LogLine) error {
 	return func(l LogLine) error {
+		inRange := !l.At.Before(o.Since) && (o.Until.IsZero() || l.At.Before(o.Until))
+		if !inRange || ctx.Err() != nil {
+			return ctx.Err()
+		}
+
 		if o.Mask != nil {
 			l.Text = o.Mask(l)
 		}
-
-		isLate := !o.Until.IsZero() && !l.At.Before(o.Until)
-		if isLate || (o.Grep != nil && !printable.Matches(o.Grep, l.Text)) {
-			return ctx.Err()
-		}
-		return each(l)
-	}
-}
-
-// endOfFile is an offset beyond every segment, however it grows.
-const endOfFile = math.MaxInt64
-
-// read continues from the cursor to the offset end of its segment. It leaves an incomplete
-// line for the next call, and skips a line that it can't parse.
-func (c *cursor) read(dir string, end int64, since time.Time, each func(LogLine) error) error {
-	file, err := os.Open(filepath.Join(dir, c.at.name()))
-	if errors.Is(err, fs.ErrNotExist) {
-		if !c.ended {
-			c.joiner.skip()
-		}
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read a log segment: %w", err)
-	}
-	defer file.Close()
-	if _, err := file.Seek(c.offset, io.SeekStart); err != nil {
-		return fmt.Errorf("read a log segment: %w", err)
-	}
-	lines := bufio.NewReaderSize(io.LimitReader(file, end-c.offset), 64<<10)
-	for {
-		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
+		if o.Grep != nil && !printable.Matches(o.Grep, l.Text) {
 			return nil
 		}
-		if err != nil {
-			return fmt.Errorf("read a log segment: %w", err)
-		}
-		c.offset += int64(len(line))
-		parsed, ended, err := parseLogLine(bytes.TrimSuffix(line, []byte("\n")))
-		c.ended = c.ended || ended
-		if err != nil || ended || parsed.At.Before(since) {
-			continue
-		}
-		parsed.Run = c.at.Run
-		if err := c.joiner.add(parsed, each); err != nil {
-			return err
-		}
+		return each(l)
 	}
 }
 

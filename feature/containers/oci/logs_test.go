@@ -95,3 +95,25 @@ func TestALogEndsAtTheLineThatWasLastWhenReadingBegan(t *testing.T) {
 		})
 	}
 }
+
+func TestLinesThatWereRotatedBeforeTheReadingBeganGetNoNote(t *testing.T) {
+	dir := t.TempDir()
+	for _, run := range []uint64{1, 3} {
+		w := newLogWriter(dir, run, LogLimits{SegmentBytes: 100, Segments: 100}, time.Now)
+		w.write(codeStdout, fmt.Appendln(nil, "run", run), false)
+		w.end()
+	}
+	list, err := segments(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	_, err = readSegments(t.Context(), dir, list, LogOptions{}, func(l LogLine) error {
+		got = append(got, l.Text)
+		return nil
+	})
+	if want := []string{"run 1", "run 3"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}

@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -26,22 +27,18 @@ func readRecent(dir string, run uint64, after LogMark, each func(time.Time, stri
 		return after, err
 	}
 
-	pass := func(l LogLine) error {
-		each(l.At, l.Text)
-		return nil
-	}
-	for _, at := range unread(list, run, after) {
-		if err := at.read(dir, at.at.Size, time.Time{}, pass); err != nil {
+	for _, r := range unread(list, run, after) {
+		if _, err := r.Read(dir, math.MaxInt, false, func(l LogLine) { each(l.At, l.Text) }); err != nil {
 			return after, err
 		}
-		after = LogMark{at.at.Part, at.offset}
+		after = LogMark{r.at.Part, r.at.Offset}
 	}
 	return after, nil
 }
 
-// unread returns a cursor for each segment of a run that has some of the last recentBytes after a mark. The first may be inside
+// unread returns a reader for each segment of a run that has some of the last recentBytes after a mark. The first may be inside
 // a line, whose rest has no header and is skipped.
-func unread(list []segment, run uint64, after LogMark) (cursors []cursor) {
+func unread(list []segment, run uint64, after LogMark) (readers []*LogReader) {
 	left := int64(recentBytes)
 	for _, s := range slices.Backward(list) {
 		from := max(0, s.Size-left)
@@ -52,9 +49,11 @@ func unread(list []segment, run uint64, after LogMark) (cursors []cursor) {
 			continue
 		}
 
-		cursors = append(cursors, cursor{at: s, offset: from, joiner: &lineJoiner{}})
+		r := readerOf([]segment{s})
+		r.at = LogPosition{Run: s.Run, Part: s.Part, Offset: from}
+		readers = append(readers, r)
 		left -= s.Size - from
 	}
-	slices.Reverse(cursors)
-	return cursors
+	slices.Reverse(readers)
+	return readers
 }
