@@ -12,6 +12,8 @@ type Details struct {
 	Check string
 	// Advice says that a finding of a machine names no problem. It does not count for the exit code of `doctor`.
 	Advice bool
+	// DropsVisitors says that a machine's firewall drops the requests to sites. Only that machine reads it, so it is no figure.
+	DropsVisitors bool
 	// Phase replaces the phase of a converged object, as "asleep" does.
 	Phase string
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 )
 
@@ -85,30 +86,30 @@ func (c conntrack) String() string {
 const tightPercent = 80
 
 // finding returns the doctor's finding about the table. ok is false if there is no problem.
-func (c conntrack) finding() (f Finding, ok bool) {
+func (c conntrack) finding() (f finding.Finding, ok bool) {
 	remedy := "run: sysctl -w " + netstack.Sysctl{Key: conntrackRoom, Value: strconv.FormatUint(2*c.room, 10)}.Setting() +
 		" (on the computer itself, and in /etc/sysctl.d to make it permanent), and find the source of the connections with `conntrack -L`"
+	f = netstack.Fault("conntrack", "", remedy)
 	switch {
 	case c.room > 0 && c.entries*100 >= c.room*tightPercent:
-		f.Problem = fmt.Sprintf("the connection tracking table has %d of at most %d entries: when it is full, new connections are dropped",
+		f.Sentence = fmt.Sprintf("the connection tracking table has %d of at most %d entries: when it is full, new connections are dropped",
 			c.entries, c.room)
 	case c.dropped > 0:
-		f.Problem = fmt.Sprintf("the connection tracking table was full (%d entries), so %d packets were dropped", c.room, c.dropped)
+		f.Sentence = fmt.Sprintf("the connection tracking table was full (%d entries), so %d packets were dropped", c.room, c.dropped)
 	default:
-		return f, false
+		return finding.Finding{}, false
 	}
-	f.Check, f.Remedy = "conntrack", remedy
 	return f, true
 }
 
 // checkConntrack reports a connection table that is nearly full or has dropped packets.
-func (n *Network) checkConntrack() ([]Finding, error) {
+func (n *Network) checkConntrack() ([]finding.Finding, error) {
 	c, ok, err := n.conntrack()
 	if err != nil || !ok {
 		return nil, err
 	}
 	if f, tight := c.finding(); tight {
-		return []Finding{f}, nil
+		return []finding.Finding{f}, nil
 	}
 	return nil, nil
 }

@@ -17,11 +17,11 @@ func TestConntrackIsJudged(t *testing.T) {
 		"no limit":        {conntrack{entries: 1}, ""},
 	} {
 		f, ok := c.is.finding()
-		if ok != (c.want != "") || !strings.Contains(f.Problem, c.want) {
-			t.Errorf("%s: %v %q, want %q", name, ok, f.Problem, c.want)
+		if ok != (c.want != "") || !strings.Contains(f.Sentence, c.want) {
+			t.Errorf("%s: %v %q, want %q", name, ok, f.Sentence, c.want)
 		}
-		if ok && !strings.Contains(f.Remedy, "sysctl -w net.netfilter.nf_conntrack_max=200 ") {
-			t.Errorf("%s: the remedy is %q", name, f.Remedy)
+		if ok && !strings.Contains(f.Remedy.Text, "sysctl -w net.netfilter.nf_conntrack_max=200 ") {
+			t.Errorf("%s: the remedy is %q", name, f.Remedy.Text)
 		}
 	}
 }

@@ -13,31 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/internal/claims"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/netstack/linux/nft"
 )
 
-// Finding is a problem on the machine that breaks the network of pods.
-type Finding struct {
-	Check   string // firewall | forwarding | ipv6 | rp_filter | range | rule | networkd | uplink | conntrack | mtu | pool | transit
-	Problem string // one sentence that says what is wrong and where
-	Remedy  string // a command or an action
-	Fix     string // shell commands that carry out the remedy, one per line; empty if it needs a person
-	Sites   bool   // a firewall drops the requests of visitors to sites
-	Other   string // the machine at the other end of a faulty path
-	CutsOff bool   // the machine's pods don't reach other machines or the world
-	Lookups bool   // a firewall drops the DNS queries of pods
-	IPv4    bool   // only IPv4 suffers, so pods still reach each other
-	Advice  bool   // the machine's owner may intend it
-}
-
-// String prints the finding in one line.
-func (f Finding) String() string { return f.Check + ": " + f.Problem + "; " + f.Remedy }
-
 // Doctor looks for known problems that break the network of pods, or that block the ports of this
 // machine's peer for other machines. It changes nothing.
-func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, error) {
+func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]finding.Finding, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -48,10 +32,10 @@ func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, 
 	if err != nil {
 		return nil, fmt.Errorf("examine the network: %w", err)
 	}
-	var found []Finding
+	var found []finding.Finding
 	uplinks, err := n.uplinks(state.links, state.defaults)
 	if err != nil {
-		found = append(found, Finding{Check: "uplink", Problem: err.Error(), Remedy: "check `ip link` and the machine's cabling"})
+		found = append(found, netstack.Fault("uplink", err.Error(), "check `ip link` and the machine's cabling"))
 	}
 	found = append(found, n.checkIPv6(n.linksForIPv6(plan, state, uplinks))...)
 	found = append(found, n.checkTransit()...)
@@ -93,41 +77,32 @@ func firewallLinks(state machineState, uplinks []string, peer []firewall.Port) (
 	return links
 }
 
-func (n *Network) checkFirewall(state machineState, uplinks []string, peer []firewall.Port) (found []Finding, err error) {
+func (n *Network) checkFirewall(state machineState, uplinks []string, peer []firewall.Port) (found []finding.Finding, err error) {
 	conn, err := nft.Open(n.host.fd)
 	if err != nil {
 		return nil, err
 	}
-	var list []firewall.Finding
 	err = Within(n.host.fd, func() (err error) {
-		list, err = firewall.Check(conn, firewallLinks(state, uplinks, peer), peer)
+		found, err = firewall.Check(conn, firewallLinks(state, uplinks, peer), peer)
 		return err
 	})
-	for _, f := range list {
-		found = append(found, Finding{
-			Check: "firewall", Problem: f.Problem, Remedy: f.Remedy, Fix: f.Fix, Sites: f.Sites, CutsOff: f.Pods, Lookups: f.Lookups,
-			IPv4: f.IPv4,
-		})
-	}
 	return found, err
 }
 
 // Examine is like Doctor, for a machine without a running peer. It omits what a peer configures
 // itself.
-func Examine(ctx context.Context, peer []firewall.Port) ([]Finding, error) {
+func Examine(ctx context.Context, peer []firewall.Port) ([]finding.Finding, error) {
 	n, err := Observer()
 	if errors.Is(err, ErrNoIPv6) {
-		return []Finding{{
-			Check: "ipv6", Problem: "this kernel has no IPv6, which pods and machines need to reach each other",
-			Remedy: "boot it without ipv6.disable=1",
-		}}, nil
+		const sentence = "this kernel has no IPv6, which pods and machines need to reach each other"
+		return []finding.Finding{netstack.Fault("ipv6", sentence, "boot it without ipv6.disable=1")}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer n.Close()
 	found, err := n.Doctor(ctx, peer)
-	return slices.DeleteFunc(found, func(f Finding) bool { return f.Check == "forwarding" || f.Check == "networkd" }), err
+	return slices.DeleteFunc(found, func(f finding.Finding) bool { return f.Check == "forwarding" || f.Check == "networkd" }), err
 }
 
 // Observer returns the network of a machine without a running peer, for methods that change nothing. The caller must close it.
@@ -139,7 +114,7 @@ func Observer() (*Network, error) {
 }
 
 // ClosedPorts returns those of some host ports that the machine's firewall closes to visitors; see [firewall.CheckPublished].
-func ClosedPorts(n *Network, ports []firewall.Port) (closed map[firewall.Port][]firewall.Finding, err error) {
+func ClosedPorts(n *Network, ports []firewall.Port) (closed map[firewall.Port][]finding.Finding, err error) {
 	n.mu.Lock()
 	state, err := n.observe()
 	n.mu.Unlock()
@@ -166,7 +141,7 @@ type expectation struct {
 	good                 string
 }
 
-func (n *Network) checkSysctls(uplinks []string) []Finding {
+func (n *Network) checkSysctls(uplinks []string) []finding.Finding {
 	var want []expectation
 	for _, s := range claims.Sysctls() {
 		if s.Without != "" {
@@ -189,13 +164,14 @@ func (n *Network) checkSysctls(uplinks []string) []Finding {
 		keys = append(keys, w.key)
 	}
 	have := n.host.sysctls(keys)
-	var found []Finding
+	var found []finding.Finding
 	for _, w := range want {
 		if have[w.key] == w.bad {
-			remedy := "run: sysctl -w " + netstack.Sysctl{Key: w.key, Value: w.good}.Setting()
-			found = append(found, Finding{
-				Check: w.check, Problem: w.why, Remedy: remedy, CutsOff: w.check != "rp_filter", IPv4: strings.HasPrefix(w.key, "net/ipv4/"),
-			})
+			f := netstack.Fault(w.check, w.why, "run: sysctl -w "+netstack.Sysctl{Key: w.key, Value: w.good}.Setting())
+			if w.check != "rp_filter" {
+				f = netstack.CutOff(f, strings.HasPrefix(w.key, "net/ipv4/"))
+			}
+			found = append(found, f)
 		}
 	}
 	return found
@@ -222,29 +198,25 @@ func (n *Network) linksForIPv6(plan *netstack.RoutePlan, state machineState, upl
 
 // checkIPv6 reports the uplinks that lack IPv6 although pods need it there. The peer does not turn it on, since that could give the
 // machine a public address. The setting of "all" means nothing once it is written to each link.
-func (n *Network) checkIPv6(uplinks []string) (found []Finding) {
+func (n *Network) checkIPv6(uplinks []string) (found []finding.Finding) {
 	for _, link := range uplinks {
 		if n.host.isIPv6Disabled(link) {
 			setting := netstack.Sysctl{Key: disableIPv6(link), Value: "0"}.Setting()
-			found = append(found, Finding{
-				Check: "ipv6", CutsOff: true, Problem: "IPv6 is disabled on uplink " + link + ", so pods don't reach other machines",
-				Remedy: "add " + setting + " after the last disable_ipv6 in /etc/sysctl.conf or /etc/sysctl.d, and run: sysctl -w " + setting,
-			})
+			f := netstack.Fault("ipv6", "IPv6 is disabled on uplink "+link+", so pods don't reach other machines",
+				"add "+setting+" after the last disable_ipv6 in /etc/sysctl.conf or /etc/sysctl.d, and run: sysctl -w "+setting)
+			found = append(found, netstack.CutOff(f, false))
 		}
 	}
 	return found
 }
 
 // checkRange reports addresses of the machine that are in the pods' IPv4 range.
-func (n *Network) checkRange(state machineState) []Finding {
-	var found []Finding
+func (n *Network) checkRange(state machineState) []finding.Finding {
+	var found []finding.Finding
 	for _, a := range state.addresses {
 		if a.Prefix.Addr().Is4() && podIPv4.Contains(a.Prefix.Addr()) {
-			found = append(found, Finding{
-				Check:   "range",
-				Problem: fmt.Sprintf("link %s has address %s, in the range %s that pods use on this machine", a.Link, a.Prefix, podIPv4),
-				Remedy:  "give the link an address outside of this range, which can't be changed",
-			})
+			sentence := fmt.Sprintf("link %s has address %s, in the range %s that pods use on this machine", a.Link, a.Prefix, podIPv4)
+			found = append(found, netstack.Fault("range", sentence, "give the link an address outside of this range, which can't be changed"))
 		}
 	}
 	return found
@@ -279,7 +251,7 @@ func SetUpNetworkd(root string) (restart bool, err error) {
 
 // checkNetworkd reports a systemd-networkd that would remove our routes when it restarts. This
 // matters only to a peer in the computer's own network namespace.
-func (n *Network) checkNetworkd() []Finding {
+func (n *Network) checkNetworkd() []finding.Finding {
 	if !n.inFirstNamespace() {
 		return nil
 	}
@@ -297,10 +269,8 @@ func (n *Network) checkNetworkd() []Finding {
 			return nil
 		}
 	}
-	return []Finding{{
-		Check: "networkd", Problem: "systemd-networkd removes the routes to other machines whenever it restarts",
-		Remedy: `write "[Network]" and "` + networkdSetting + `" to /` + networkdFile + ", as `peer install` does",
-	}}
+	remedy := `write "[Network]" and "` + networkdSetting + `" to /` + networkdFile + ", as `peer install` does"
+	return []finding.Finding{netstack.Fault("networkd", "systemd-networkd removes the routes to other machines whenever it restarts", remedy)}
 }
 
 func (n *Network) inFirstNamespace() bool {

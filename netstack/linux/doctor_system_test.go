@@ -12,6 +12,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/firewall"
 )
@@ -178,7 +179,7 @@ func TestRemedyWorks(t *testing.T) {
 		t.Fatalf("found %v", found)
 	}
 	for _, f := range found {
-		m.sh(t, strings.TrimPrefix(f.Remedy, "run: "))
+		m.sh(t, strings.TrimPrefix(f.Remedy.Text, "run: "))
 	}
 	if closed(server) || closed(names) {
 		t.Error("the firewall still drops what pods send")
@@ -231,7 +232,7 @@ func doctor(t *testing.T, m *machine) string {
 	check(t, err)
 	var b strings.Builder
 	for _, f := range found {
-		b.WriteString(f.String() + "\n")
+		b.WriteString(f.Check + ": " + f.Sentence + "; " + f.Remedy.Text + "\n")
 	}
 	return b.String()
 }
@@ -265,7 +266,7 @@ func TestDoctorIsNotMisledByAFirewallThatChanges(t *testing.T) {
 	conn, err := nftables.New(changeAfterChains)
 	check(t, err)
 
-	var found []firewall.Finding
+	var found []finding.Finding
 	check(t, in(t, m.node.Namespace, func() (err error) {
 		found, err = firewall.Check(conn, nil, nil)
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/internal/claims"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
 	"starling.dev/starling/netstack/linux/nft"
@@ -79,7 +80,7 @@ func (n *Network) transit(uplinks []string) (netstack.Transit, error) {
 
 // checkTransit reports the packets that the machine did not forward between its own networks. Any computer on the LAN can
 // send some, so this is only advice.
-func (n *Network) checkTransit() []Finding {
+func (n *Network) checkTransit() []finding.Finding {
 	conn, err := nft.Open(n.host.fd)
 	if err != nil {
 		return nil // the check of the firewall reports that
@@ -98,12 +99,12 @@ func (n *Network) checkTransit() []Finding {
 	if dropped == 0 {
 		return nil
 	}
-	return []Finding{{
-		Check: "transit", Advice: true,
-		Problem: fmt.Sprintf("the peer drops packets between the machine's own networks, %d so far, since it was the peer that "+
-			"turned forwarding on", dropped),
-		Remedy: "if the machine is a VPN gateway or a router, add --router to the flags of `peer install`",
-	}}
+
+	sentence := fmt.Sprintf("the peer drops packets between the machine's own networks, %d so far, since it was the peer that "+
+		"turned forwarding on", dropped)
+	f := netstack.Fault("transit", sentence, "if the machine is a VPN gateway or a router, add --router to the flags of `peer install`")
+	f.Severity, f.Advice = finding.Notice, true
+	return []finding.Finding{f}
 }
 
 // bridges returns the bridges among the links, sorted by name.

@@ -174,18 +174,6 @@ func (h *Holder) InUse() map[netip.Addr]string {
 	return users
 }
 
-// Findings describes the addresses of [Holder.InUse].
-func (h *Holder) Findings() (found []Finding) {
-	users := h.InUse()
-	for _, a := range slices.SortedFunc(maps.Keys(users), netip.Addr.Compare) {
-		found = append(found, Finding{
-			Check: "pool", Problem: fmt.Sprintf("a service can't be reached at %s, because %s uses this address", a, users[a]),
-			Remedy: "take the address out of the pool; see `peer get pools`",
-		})
-	}
-	return found
-}
-
 // OffLink returns the held addresses that are in no subnet of the machine, sorted, and the subnets of its uplink.
 func (h *Holder) OffLink() (off []netip.Addr, subnets []netip.Prefix, err error) {
 	held := h.Held()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sync/errgroup"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 )
 
@@ -50,7 +51,7 @@ const (
 
 // CheckPaths reports those of the named machines that small packets reach, but not the largest ones that pods send.
 // Connections over such a path open, and then hang.
-func (n *Network) CheckPaths(machines []string) ([]Finding, error) {
+func (n *Network) CheckPaths(machines []string) ([]finding.Finding, error) {
 	n.mu.Lock()
 	plan, mtu := n.plan, n.mtu
 	n.mu.Unlock()
@@ -74,7 +75,7 @@ func (n *Network) CheckPaths(machines []string) ([]Finding, error) {
 		return nil, fmt.Errorf("probe the paths to other machines: %w", err)
 	}
 
-	var found []Finding
+	var found []finding.Finding
 	for i, r := range routes {
 		if largest[i] > 0 && largest[i] < mtu {
 			found = append(found, narrowPath(r, largest[i], mtu))
@@ -83,20 +84,20 @@ func (n *Network) CheckPaths(machines []string) ([]Finding, error) {
 	return found, nil
 }
 
-func narrowPath(r netstack.MachineRoute, largest, mtu int) Finding {
-	f := Finding{
-		Check: "mtu", Other: r.Machine,
-		Problem: fmt.Sprintf("the path to %s drops pods' packets of %d bytes without notice, so connections hang", r.Machine, mtu),
-		Remedy:  fmt.Sprintf("raise the MTU of the network between the machines: it doesn't even carry %d bytes", minimumMTU),
-	}
+func narrowPath(r netstack.MachineRoute, largest, mtu int) finding.Finding {
+	sentence := fmt.Sprintf("the path to %s drops pods' packets of %d bytes without notice, so connections hang", r.Machine, mtu)
+	f := netstack.Fault("mtu", sentence, "")
+	f.OtherEnd, f.Explains = r.Machine, finding.Unreachable|finding.Slow
+
 	largest += overheadOf(r)
 	switch {
 	case largest < minimumMTU:
+		f.Remedy = finding.Advise("raise the MTU of the network between the machines: it doesn't even carry %d bytes", minimumMTU)
 	case r.Tunnel && mtu == minimumMTU:
-		f.Remedy = fmt.Sprintf("set the MTU of the link to %s to %d on both machines, and let the network between them pass IP fragments, "+
+		f.Remedy = finding.Advise("set the MTU of the link to %s to %d on both machines, and let the network between them pass IP fragments, "+
 			"which a tunnel needs below an MTU of %d", r.Via, largest, minimumMTU+overheadOf(r))
 	default:
-		f.Remedy = fmt.Sprintf("set the MTU of the link to %s (`ip route get %[1]s` names it) to %d in the network settings of both machines",
+		f.Remedy = finding.Advise("set the MTU of the link to %s (`ip route get %[1]s` names it) to %d in the network settings of both machines",
 			r.Via, largest)
 	}
 	return f

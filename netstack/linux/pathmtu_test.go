@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 )
 
@@ -30,8 +31,11 @@ func TestPathThatDropsLargePackets(t *testing.T) {
 	c.machines[1].sh(t, `nft 'table netdev wire { chain in { type filter hook ingress device eth0 priority 0; meta length > 1410 drop; }; }'`)
 	found, err := m.CheckPaths(others)
 	check(t, err)
-	if len(found) != 1 || !strings.Contains(found[0].Problem, "path to m2 drops") || !strings.Contains(found[0].Remedy, " to 1400 ") {
+	if len(found) != 1 || !strings.Contains(found[0].Sentence, "path to m2 drops") || !strings.Contains(found[0].Remedy.Text, " to 1400 ") {
 		t.Fatalf("found %v", found)
+	}
+	if f := found[0]; f.OtherEnd != "m2" || f.Explains != finding.Unreachable|finding.Slow {
+		t.Errorf("the path to %q explains %q, want m2, and that pods are unreachable or slow", f.OtherEnd, f.Explains)
 	}
 
 	m.sh(t, "ip link set eth0 mtu 1400")

@@ -10,6 +10,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 )
 
@@ -50,7 +51,7 @@ func ruleFamilies(cluster netip.Prefix) []ruleFamily {
 
 // checkRules reports the rules of policy routing, such as a VPN's, that take packets for pods away from our routes.
 // Call it in the machine's namespace: our strict socket refuses the library's requests for rules and single routes.
-func checkRules(host *space, cluster netip.Prefix, state machineState) (found []Finding) {
+func checkRules(host *space, cluster netip.Prefix, state machineState) (found []finding.Finding) {
 	for _, family := range ruleFamilies(cluster) {
 		rules, _ := netlink.RuleList(family.number) // a kernel without policy routing has none
 		first := slices.IndexFunc(rules, func(r netlink.Rule) bool { return r.Priority > 0 && r.Priority < mainPriority })
@@ -67,11 +68,9 @@ func checkRules(host *space, cluster netip.Prefix, state machineState) (found []
 		for _, r := range ranges {
 			commands = append(commands, fmt.Sprintf("%s add to %s %s priority %d", family.command, r, family.lookup, priority))
 		}
-		found = append(found, Finding{
-			Check: "rule", CutsOff: true, IPv4: family.number == netlink.FAMILY_V4,
-			Problem: fmt.Sprintf("a rule of `%s` %s, so they don't reach the pods", family.command, fate),
-			Remedy:  "remove that rule, or exempt the pods with: " + strings.Join(commands, " && "),
-		})
+		f := netstack.Fault("rule", fmt.Sprintf("a rule of `%s` %s, so they don't reach the pods", family.command, fate),
+			"remove that rule, or exempt the pods with: "+strings.Join(commands, " && "))
+		found = append(found, netstack.CutOff(f, family.number == netlink.FAMILY_V4))
 	}
 	return found
 }

@@ -30,9 +30,9 @@ type Doctor struct {
 func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 	list, err := d.Kernel.Doctor(ctx, d.Ports.list())
 	out := slices.Concat(d.Links.cloneFindings(), d.Links.withdrawalFindings(),
-		networkFindings(list), namesFindings(d.Names.Failure()), stallFindings(), cgroupFindings(os.DirFS(kernel.CgroupRoot)))
+		list, namesFindings(d.Names.Failure()), stallFindings(), cgroupFindings(os.DirFS(kernel.CgroupRoot)))
 	for _, f := range list {
-		if f.Sites {
+		if f.DropsVisitors {
 			out = append(out, finding.Finding{
 				Object: sitekind.All(), Code: sitekind.SitesNotServed, Topic: "sites", Severity: finding.Warning,
 				Sentence: "its firewall drops requests to port 80 or 443", Remedy: finding.Advise("Run `peer doctor --fix`."),
@@ -46,23 +46,6 @@ func (d *Doctor) findings(ctx context.Context) ([]finding.Finding, error) {
 	return append(out, appArmorFindings(d.AppArmor.Failed())...), err
 }
 
-func networkFindings(list []linux.Finding) (out []finding.Finding) {
-	for _, f := range list {
-		severity := finding.Warning
-		switch {
-		case f.CutsOff:
-			severity = finding.Critical
-		case f.Advice:
-			severity = finding.Notice
-		}
-		out = append(out, finding.Finding{
-			Details: finding.Details{Check: f.Check, OtherEnd: f.Other, Advice: f.Advice}, Severity: severity, Explains: symptomsOf(f),
-			Sentence: f.Problem, Remedy: finding.Remedy{Text: f.Remedy, Fix: f.Fix},
-		})
-	}
-	return out
-}
-
 // namesFindings reports a name server that has no sockets.
 func namesFindings(failed error) []finding.Finding {
 	if failed == nil {
@@ -73,17 +56,6 @@ func namesFindings(failed error) []finding.Finding {
 		Sentence: "pods resolve no names: " + failed.Error(),
 		Remedy:   finding.Advise("Another program may have the port; %s.", findHolder(claims.NamesPort)),
 	}}
-}
-
-// symptomsOf returns the symptoms that a fault of the network causes at pods.
-func symptomsOf(f linux.Finding) (symptoms finding.Symptoms) {
-	if f.Other != "" || (f.CutsOff && !f.IPv4) {
-		symptoms = finding.Unreachable | finding.Slow
-	}
-	if f.Lookups {
-		symptoms |= finding.Failing
-	}
-	return symptoms
 }
 
 // siteFindings reports a process for sites that has kept privileges, although it was permitted to change its user.

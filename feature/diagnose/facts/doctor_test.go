@@ -3,9 +3,6 @@ package facts
 import (
 	"testing"
 	"testing/fstest"
-
-	"starling.dev/starling/lifecycle/finding"
-	"starling.dev/starling/netstack/linux"
 )
 
 func TestMissingMemoryCgroupIsFound(t *testing.T) {
@@ -20,20 +17,6 @@ func TestMissingMemoryCgroupIsFound(t *testing.T) {
 	} {
 		if got := cgroupFindings(tt.root); len(got) != tt.want {
 			t.Errorf("%s: %v", name, got)
-		}
-	}
-}
-
-func TestAFaultOfTheNetworkExplainsItsEffects(t *testing.T) {
-	for fault, want := range map[linux.Finding]finding.Symptoms{
-		{Check: "forwarding", CutsOff: true}:             finding.Unreachable | finding.Slow,
-		{Check: "mtu", Other: "m2"}:                      finding.Unreachable | finding.Slow,
-		{Check: "firewall", Lookups: true}:               finding.Failing,
-		{Check: "firewall", Sites: true}:                 0,
-		{Check: "forwarding", CutsOff: true, IPv4: true}: 0,
-	} {
-		if got := networkFindings([]linux.Finding{fault})[0].Explains; got != want {
-			t.Errorf("%+v explains %q, want %q", fault, got, want)
 		}
 	}
 }

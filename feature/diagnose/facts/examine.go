@@ -34,7 +34,7 @@ func Examine(ctx context.Context, data DataDir) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{View: &apiv1.View{Machine: "this machine"}}
 	open, taken := examinePorts()
 	list, err := linux.Examine(ctx, open)
-	out.Findings = observe.Report(observe.ForDoctor(append(networkFindings(list), cgroupFindings(os.DirFS(kernel.CgroupRoot))...)))
+	out.Findings = observe.Report(observe.ForDoctor(append(list, cgroupFindings(os.DirFS(kernel.CgroupRoot))...)))
 	out.Findings = append(out.Findings, taken...)
 	if data.Lacks != "" {
 		out.Findings = append(out.Findings, &apiv1.Finding{

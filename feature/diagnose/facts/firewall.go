@@ -53,7 +53,7 @@ func (f *Firewall) findings(ctx context.Context) (list []finding.Finding, _ erro
 				facts.Ports = append(facts.Ports, pod.PortRun{First: p.Number, Last: max(p.Number, p.Last)}.String()+"/"+p.Protocol)
 			}
 			for _, by := range closed[p] {
-				facts.Commands = append(facts.Commands, by.Commands...)
+				facts.Commands = append(facts.Commands, by.Remedy.Command)
 			}
 		}
 		list = append(list, network.FirewalledRules.Judge(facts)...)

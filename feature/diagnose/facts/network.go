@@ -34,8 +34,7 @@ type Network struct {
 }
 
 func (n *Network) checkPaths(context.Context) ([]finding.Finding, error) {
-	list, err := n.Kernel.CheckPaths(n.machinesAlive())
-	return networkFindings(list), err
+	return n.Kernel.CheckPaths(n.machinesAlive())
 }
 
 // machinesAlive returns the names of the machines that answer this one.

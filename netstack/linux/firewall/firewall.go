@@ -11,6 +11,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
 )
@@ -41,28 +42,14 @@ func newRuleset(table *nftables.Table, set func(name string) []nftables.SetEleme
 	return ruleset{table: table, chains: map[string]*nftables.Chain{}, rules: map[string][]*nftables.Rule{}, set: set}
 }
 
-// Finding is a rule or policy of another program that drops packets which the machine needs.
-type Finding struct {
-	Problem string // one sentence that names the rule and the packets
-	Remedy  string // "run: " and a command line
-	Fix     string // the remedy's commands, one per line, except for packets that a rule which can't be judged may accept
-	// Commands is like Fix, without its comments and with the commands for such packets.
-	Commands []string
-
-	Sites   bool // the dropped packets include the requests of visitors to sites
-	Pods    bool // they include traffic that the machine forwards for its own pods
-	Lookups bool // they include the DNS queries of pods
-	IPv4    bool // the table sees only IPv4
-}
-
 // Check reports chains of other programs that drop packets which the machine forwards for its pods
 // or must receive or send itself. It names the rule or policy. An accept rule in our table could not help,
 // because a packet must pass every table. links lead to the rest of the world. Other machines reach
 // this one by the first of them, at the ports in peer.
 //
 // The calling thread must be in conn's network namespace, since netlink doesn't show the tables of iptables-legacy.
-func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
-	return dump.Faults(func() ([]Finding, error) { return search(conn, links, peer) })
+func Check(conn *nftables.Conn, links []Link, peer []Port) ([]finding.Finding, error) {
+	return dump.Faults(func() ([]finding.Finding, error) { return search(conn, links, peer) })
 }
 
 // readAll returns the tables of other programs.
@@ -88,7 +75,7 @@ func (s ruleset) dropped(all []need) (list []blocked) {
 	return list
 }
 
-func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
+func search(conn *nftables.Conn, links []Link, peer []Port) ([]finding.Finding, error) {
 	sets, err := readAll(conn)
 	if err != nil {
 		return nil, err
@@ -98,25 +85,34 @@ func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 		links = []Link{{Name: "eth0"}}
 	}
 	all := needs(links, peer)
-	var found []Finding
+	var found []finding.Finding
 	for _, set := range sets {
 		if list := set.dropped(all); len(list) > 0 {
-			f := set.finding(list)
-			// A doubt explains no other fault.
-			list = slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" })
-			// A fix must not open a port to everybody that the owner may have opened to a few.
-			f.Fix = ""
-			if len(list) > 0 {
-				f.Fix = set.finding(list).Fix
-			}
-			f.Sites = slices.ContainsFunc(list, func(b blocked) bool { return b.isVisit(links[0], peer) })
-			f.Pods = slices.ContainsFunc(list, func(b blocked) bool { return b.isForOwnPods() })
-			f.IPv4 = set.table.Family == nftables.TableFamilyIPv4
-			f.Lookups = slices.ContainsFunc(list, func(b blocked) bool { return b.isLookup() })
-			found = append(found, f)
+			found = append(found, set.fault(list, links[0], peer))
 		}
 	}
 	return found, nil
+}
+
+// fault is the finding of [Check] about the packets that the table drops.
+func (s ruleset) fault(list []blocked, uplink Link, peer []Port) finding.Finding {
+	f := s.finding(list)
+
+	// A doubt explains no other fault, and a fix must not open a port to everybody that the owner may have opened to a few.
+	certain := slices.DeleteFunc(list, func(b blocked) bool { return b.unless != "" })
+	f.Remedy.Fix = ""
+	if len(certain) > 0 {
+		f.Remedy.Fix = s.finding(certain).Remedy.Fix
+	}
+
+	f.DropsVisitors = slices.ContainsFunc(certain, func(b blocked) bool { return b.isVisit(uplink, peer) })
+	if slices.ContainsFunc(certain, blocked.isLookup) {
+		f.Explains = finding.Failing
+	}
+	if slices.ContainsFunc(certain, blocked.isForOwnPods) {
+		f = netstack.CutOff(f, s.table.Family == nftables.TableFamilyIPv4)
+	}
+	return f
 }
 
 // markUFWWithoutIPv6 sets ufwIPv4, and moves that table to the front: ufw stores a rule for both families only after
@@ -295,7 +291,7 @@ func (s ruleset) name() string {
 }
 
 // finding describes the packets that the table drops, by rule.
-func (s ruleset) finding(list []blocked) Finding {
+func (s ruleset) finding(list []blocked) finding.Finding {
 	var rules, problems []string
 	what := map[string][]string{}
 	for _, b := range list {
@@ -314,11 +310,11 @@ func (s ruleset) finding(list []blocked) Finding {
 	}
 
 	r := s.remedy(list)
-	f := Finding{Problem: strings.Join(problems, "; "), Fix: strings.Join(r.commands, "\n"), Commands: r.commands}
-	f.Remedy = "run: " + strings.Join(r.commands, " && ")
+	f := netstack.Fault("firewall", strings.Join(problems, "; "), "run: "+strings.Join(r.commands, " && "))
+	f.Remedy.Fix = strings.Join(r.commands, "\n")
 	if r.manual != "" {
-		f.Remedy += " # and " + r.manual
-		f.Fix += "\n# These last until a reboot: " + r.manual + "."
+		f.Remedy.Text += " # and " + r.manual
+		f.Remedy.Fix += "\n# These last until a reboot: " + r.manual + "."
 	}
 	return f
 }

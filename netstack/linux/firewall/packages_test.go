@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
@@ -94,11 +95,11 @@ func TestRemediesLast(t *testing.T) {
 			if len(found) == 0 || len(m.closed()) == 0 {
 				t.Fatalf("found %v, and closed are %v", found, m.closed())
 			}
-			for _, finding := range found {
-				if strings.Contains(finding.Problem, "(UDP port 53)") && !finding.Lookups {
-					t.Errorf("not marked as dropping lookups: %s", finding.Problem)
+			for _, f := range found {
+				if strings.Contains(f.Sentence, "(UDP port 53)") && f.Explains&finding.Failing == 0 {
+					t.Errorf("not marked as dropping lookups: %s", f.Sentence)
 				}
-				m.run(finding.Fix)
+				m.run(f.Remedy.Fix)
 			}
 
 			m.isOpen("after the remedy")
@@ -132,8 +133,8 @@ func TestLegacyRulesAreJudged(t *testing.T) {
 			t.Errorf("%q is not in %v", want, found)
 		}
 	}
-	for _, finding := range found {
-		m.run(finding.Fix)
+	for _, f := range found {
+		m.run(f.Remedy.Fix)
 	}
 	m.isOpen("after the remedy")
 }
@@ -147,7 +148,7 @@ func TestFirewalldKeepsRuntimeRules(t *testing.T) {
 	}
 	m := newMachine(t)
 	m.boot(f.setUp + "\n" + f.boot + "\nfirewall-cmd --add-port=2222/tcp")
-	fix := func() string { return strings.ReplaceAll(m.check()[0].Fix, "\n", " && ") }
+	fix := func() string { return strings.ReplaceAll(m.check()[0].Remedy.Fix, "\n", " && ") }
 
 	m.run("if { " + fix() + "; } 2>/run/said; then echo it has not stopped; false; fi; grep runtime-to-permanent /run/said")
 	m.run("firewall-cmd --query-port=2222/tcp; firewall-cmd --runtime-to-permanent")
@@ -255,14 +256,14 @@ func (m *machine) run(script string) {
 	}
 }
 
-func (m *machine) check() []firewall.Finding {
+func (m *machine) check() []finding.Finding {
 	return m.checkOnly([]firewall.Port{
 		{Protocol: "tcp", Number: 81, Address: linuxtest.LAN4}, {Protocol: "tcp", Number: 82, Last: 83, Address: linuxtest.LAN6},
 	})
 }
 
 // checkOnly returns the findings about the cluster's traffic, and then those about some published ports.
-func (m *machine) checkOnly(published []firewall.Port) []firewall.Finding {
+func (m *machine) checkOnly(published []firewall.Port) []finding.Finding {
 	fd, err := linux.OpenNamespace(m.Machine)
 	linuxtest.Check(m.T, err)
 	defer unix.Close(fd)
@@ -275,7 +276,7 @@ func (m *machine) checkOnly(published []firewall.Port) []firewall.Finding {
 		{Sync: true},
 		{Guarded: true},
 	}
-	var found []firewall.Finding
+	var found []finding.Finding
 	linuxtest.Check(m.T, linux.Within(fd, func() (err error) {
 		found, err = firewall.Check(conn, []firewall.Link{{Name: "lan0"}}, ports)
 		closed, failed := firewall.CheckPublished(conn, firewall.Link{Name: "lan0"}, published)

@@ -7,23 +7,27 @@ import (
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // CheckPublished is like [Check], for host ports that obey the firewall. It returns the findings of those that visitors can't reach
-// by the link. The machine's owner may intend that, so [Check] does not ask for these ports.
-func CheckPublished(conn *nftables.Conn, link Link, ports []Port) (map[Port][]Finding, error) {
+// by the link. The machine's owner may intend that, so [Check] does not ask for these ports. The command of each
+// remedy opens its port to everybody.
+func CheckPublished(conn *nftables.Conn, link Link, ports []Port) (map[Port][]finding.Finding, error) {
 	sets, err := dump.Faults(func() ([]ruleset, error) { return readAll(conn) })
 	if err != nil {
 		return nil, err
 	}
 
-	closed := map[Port][]Finding{}
+	closed := map[Port][]finding.Finding{}
 	for _, p := range ports {
 		for _, set := range sets {
 			if list := set.dropped([]need{p.visit(link)}); len(list) > 0 {
-				closed[p] = append(closed[p], set.finding(list))
+				f := set.finding(list)
+				f.Remedy.Command = strings.Join(set.remedy(list).commands, " && ")
+				closed[p] = append(closed[p], f)
 			}
 		}
 	}

@@ -22,8 +22,8 @@ func TestFirewallsGovernPublishedPorts(t *testing.T) {
 			t.Parallel()
 			m := newMachine(t)
 			m.boot(f.setUp + "\n" + f.boot)
-			for _, finding := range m.checkOnly(nil) {
-				m.run(finding.Fix)
+			for _, f := range m.checkOnly(nil) {
+				m.run(f.Remedy.Fix)
 			}
 
 			for n, step := range append([]string{"true"}, steps...) {

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
@@ -65,7 +66,7 @@ func (t *Takeover) checkSitePorts(p *Plan) error {
 	var commands []string
 	for _, port := range ports {
 		for _, by := range closed[port] {
-			commands = append(commands, by.Commands...)
+			commands = append(commands, by.Remedy.Command)
 		}
 	}
 	if len(commands) > 0 && !t.AllowUnreachable {
@@ -109,7 +110,7 @@ func boundIn(c docker.Container, run pod.PortRun) map[string]uint16 {
 	return lowest
 }
 
-func closedPorts(ports []firewall.Port) (map[firewall.Port][]firewall.Finding, error) {
+func closedPorts(ports []firewall.Port) (map[firewall.Port][]finding.Finding, error) {
 	if len(ports) == 0 {
 		return nil, nil
 	}
