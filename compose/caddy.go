@@ -54,16 +54,11 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		s.omit("labels."+site, "it is served without %s, which has no counterpart in a site", setting)
 	}
 
-	written := proxy.Settings(labelsOf(to.Service))
-	isResolved := written[site] != labels[site] || !maps.Equal(written.Below(site), proxy.Settings(labels).Below(site))
 	port, _ := strconv.Atoi(cmp.Or(m[1], "80"))
 	for _, address := range proxy.List(labels[site]) {
 		name, plain := strings.CutPrefix(strings.TrimPrefix(address, "https://"), "http://")
 		s.route(name, options, port, !plain)
 		s.closeLostBlocks(site, name)
-		if options.optional || isResolved || strings.HasPrefix(m[0], "*") {
-			s.optional = append(s.optional, optionalRoute{s.in.Name, strings.ToLower(name), site})
-		}
 	}
 	return used
 }
@@ -139,7 +134,6 @@ func (o *routeOptions) caddyLogin(p *conversion, block proxy.Settings) {
 	o.check(isPlain, "a site has no counterpart for this forward_auth; it needs one address, and a uri without placeholders")
 	o.check(isPlain && o.forwardAuth(p, address+uri), "forward_auth asks %s, which is not one service of the project; "+
 		"if another project has it, add that to %s", block["forward_auth"], proxyVariable)
-	o.optional = true
 }
 
 // caddySetting converts one directive of a site of Caddy, and reports whether it has a counterpart.
@@ -159,12 +153,11 @@ func (o *routeOptions) caddySetting(site, setting, value string) bool {
 		o.set("auth.copyHeaders", api.List(strings.Fields(value)...))
 		return value != "" && !strings.Contains(value, ">") // which renames a header
 	case headerDirective().MatchString(directive) && headerName().MatchString(name) && !strings.Contains(value, "{"):
-		o.optional = o.optional || directive != "header"
 		removed, remove := strings.CutPrefix(name, "-")
 		o.set(api.Child("headers.response", removed), api.Str(strings.TrimSpace(strings.ReplaceAll(proxy.Unquote(value), "\n", " "))))
 		return remove == (value == "")
 	case dispensableInCaddy().MatchString(setting):
-		o.optional, o.skipped = true, append(o.skipped, "the setting "+dispensableInCaddy().FindStringSubmatch(setting)[1])
+		o.skipped = append(o.skipped, "the setting "+dispensableInCaddy().FindStringSubmatch(setting)[1])
 	default:
 		return false
 	}

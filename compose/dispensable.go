@@ -12,7 +12,6 @@ import (
 
 // dispensableSetting converts a setting of a middleware that refuses nobody, or else skips it.
 func (o *routeOptions) dispensableSetting(label, setting, value string) {
-	o.optional = o.optional || !o.ofEntry
 	if strings.EqualFold(setting, "headers.sslredirect") && !o.ofEntry { // with it, a router for HTTP serves nothing
 		o.toHTTPS = o.toHTTPS || proxy.IsTrue(value)
 		return

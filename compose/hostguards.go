@@ -219,12 +219,12 @@ func guardedPaths(f api.Fields) map[string]bool {
 // refuseLostGuard fails if a site from the labels of another project serves the path of one of this project's guards.
 func (p *Project) refuseLostGuard(ctx context.Context, c Cluster, g hostGuard, sites map[api.Key]api.Fields) error {
 	key := g.siteIn(sites)
-	if key.Namespace == p.Namespace || !g.isLostIn(key.Namespace, sites[key]) || isHandWritten(sites[key]) {
+	if key.Namespace == p.Namespace || !g.isLostIn(key.Namespace, sites[key]) {
 		return nil
 	}
 
-	o, err := get(ctx, c, config.Key(key.Namespace, inventory))
-	if err != nil || !slices.Contains(strings.Fields(api.Fields(o.GetFields()).String(inventoryField)), key.Kind+"/"+key.Name) {
+	converted, err := isConverted(ctx, c, key, sites[key])
+	if err != nil || !converted {
 		return err
 	}
 	return fmt.Errorf("%s: it may guard %s%s, which %s serves without that guard; %s", g.label, g.host, g.path, key, oneProjectPerHost(key))

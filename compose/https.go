@@ -68,8 +68,7 @@ func hasPlainBlock(labels proxy.Settings, block, host string) bool {
 func (p *Project) routesInClear() (list []httpsRoute) {
 	for _, route := range p.httpsRoutes {
 		key := siteKey(p.Namespace, route.host)
-		isReplaced := slices.ContainsFunc(p.beside, func(spec api.Spec) bool { return spec.Key == key })
-		if f := p.Objects[key]; !isReplaced && !hasHTTPS(key, f) && slices.Contains(servicesOf(f), nameOf(route.service)) {
+		if f := p.Objects[key]; !p.isBeside(key) && !hasHTTPS(key, f) && slices.Contains(servicesOf(f), nameOf(route.service)) {
 			list = append(list, route)
 		}
 	}

@@ -55,7 +55,6 @@ func (o *routeOptions) forwardAuth(p *conversion, address string) bool {
 		o.fields["auth.askFirst"] = api.List(append(o.fields.Strings("auth.askFirst"), o.fields.String("auth.forward"))...)
 	}
 	o.fields["auth.forward"], o.logins = target, append(o.logins, found[0])
-	o.optional = o.optional || found[0].service != u.Hostname() || o.fields.Has("auth.askFirst")
 	return true
 }
 

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/site/routing"
 )
@@ -45,8 +46,6 @@ type routeOptions struct {
 	ofEntry bool
 	// skipped describes the dispensable settings that have no counterpart.
 	skipped []string
-	// optional says that some setting makes it an [optionalRoute].
-	optional bool
 
 	scope     proxy.Scope // only for Traefik
 	redirects []redirect
@@ -61,6 +60,23 @@ func newRouteOptions(prefix string) *routeOptions {
 func (o *routeOptions) check(ok bool, format string, args ...any) {
 	if !ok && o.problem == "" {
 		o.problem = fmt.Sprintf(format, args...)
+	}
+}
+
+// validate records a problem if a site would refuse the host, or the route's rate limit, CORS or redirects. A mistake in another setting,
+// such as a guard, fails the apply.
+func (o *routeOptions) validate(host string) {
+	const at = "spec.routes.any."
+	site := api.Fields{"spec.hosts": api.List(host), at + "path": api.Str("/any"), at + "to": api.Str("any:80")}
+	for path, value := range o.fields {
+		if api.Below(path, "rateLimit") || (api.Below(path, "cors") && o.fields.Has("cors.origins")) {
+			site["spec."+path] = value
+		}
+	}
+	o.writeRedirects(site)
+
+	if _, problems := kinds.Catalog().Normalize("Site", site); len(problems) > 0 {
+		o.check(false, "a site refuses its %s: %s", problems[0].Path, problems[0].Message)
 	}
 }
 
@@ -155,7 +171,6 @@ func (o *routeOptions) rateLimit(middleware string, s proxy.Settings) {
 	period, err3 := parseSeconds(cmp.Or(s["period"], "1"))
 	o.check(errors.Join(err1, err2, err3) == nil, "the average, burst or period of the middleware %s is no number", middleware)
 
-	o.optional = true
 	o.set("rateLimit.requests", api.Int(average))
 	o.set("rateLimit.burst", api.Int(max(burst, 1)))
 	o.set("rateLimit.per", api.Duration(cmp.Or(period, time.Second)))
@@ -209,7 +224,6 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 	case "compress":
 		o.set("compress", strconv.FormatBool(value != "false"))
 	case "redirectscheme.port":
-		o.optional = true
 		return value == "443"
 	case "redirectscheme.scheme":
 		o.toHTTPS = true

@@ -57,11 +57,11 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
-	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
-	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c)); err != nil {
+	applied, err := p.yieldSites(ctx, c, strings.Fields(api.Fields(old.GetFields()).String(inventoryField)))
+	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(p.refuseRoutesInClear(ctx, c, exemptions), p.refuseShownCredentials(ctx, c)); err != nil {
+	if err := cmp.Or(p.yieldLoopbackPorts(ctx, c), p.refuseRoutesInClear(ctx, c, exemptions), p.refuseShownCredentials(ctx, c)); err != nil {
 		return nil, err
 	}
 	guards, err := p.trackGuards(ctx, c)

@@ -76,11 +76,9 @@ type Project struct {
 	shownCredentials []shownCredential
 	// httpsRoutes lists the routes that need a certificate.
 	httpsRoutes []httpsRoute
-	// optional lists the routes that give way instead of failing an apply. fallback holds the sites without them; it is nil if there
-	// are no such routes, or if the project would then be refused.
-	optional []optionalRoute
-	fallback map[api.Key]api.Fields
-	beside   []api.Spec // see [Options.Beside]
+	// served lists the hosts that have a site from labels.
+	served []servedHost
+	beside []api.Spec // see [Options.Beside]
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
 	// unread maps the names of the volumes that stand for directories of pasted text to their paths in the project.
@@ -244,7 +242,6 @@ func (p *conversion) convert(without []string) error {
 	p.vars.collect(p.source, p.scalars)
 	p.separated = isSeparated(p.source)
 	refuseMissingSecrets(p)
-	tryOptionalRouters(p)
 	copied := p.source.WithServicesDisabled()
 	for _, name := range copied.ServiceNames() {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}

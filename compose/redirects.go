@@ -25,7 +25,6 @@ func (o *routeOptions) redirectRegex(middleware string, s proxy.Settings) {
 		middlewares, middleware)
 	o.check(!o.fields.Has("stripPath"), "the middleware %s redirects a path whose prefix is stripped", middleware)
 
-	o.optional = true
 	for _, r := range list {
 		if r.To == "https://"+o.scope.Host+r.Path {
 			o.toHTTPS = true

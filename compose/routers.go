@@ -34,8 +34,6 @@ type routers struct {
 	defaulted map[string]*proxy.Traefik
 	// unlabelled says that only the lack of a label of Traefik keeps the service from getting a default rule.
 	unlabelled bool
-	// byComposeLabels says that a proxy's constraints admit the service only by the labels that Compose adds.
-	byComposeLabels bool
 
 	converted []string    // the routers that sites replace
 	routes    []hostRoute // those that they have made
@@ -55,7 +53,6 @@ func readRouters(c proxy.Container, traefiks []*proxy.Traefik) *routers {
 	seen := c.WithComposeLabels(written)
 	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(seen) != "" })
 	r.ignored = len(readers) == 0
-	r.byComposeLabels = slices.ContainsFunc(readers, func(t *proxy.Traefik) bool { return t.Ignores(written) != "" })
 	r.addDefaultRules(c, readers)
 
 	for _, router := range r.names() {

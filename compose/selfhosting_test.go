@@ -55,11 +55,18 @@ func TestOrdinaryLabelsBecomeOptions(t *testing.T) {
 	leavesOut(t, converts(t, behind("headers.SSLForceHost=true"), map[string]string{"Site/a-test spec.to": `"a:p80"`}), "SSLForceHost")
 }
 
-func TestAnOptionalRouteIsLeftOutRatherThanLoseAGuard(t *testing.T) {
-	p := converts(t, labelled(`routers.open.rule=(Host("b.test"))`, `routers.other.rule=(Host("c.test"))`,
-		`routers.guard.rule=Host("b.test") && Path("/admin")`, "routers.guard.middlewares=login@file",
-	), map[string]string{"Site/b-test spec.hosts": "", "Site/c-test spec.to": `"a:p80"`})
-	leavesOut(t, p, "would serve its requests without login@file")
+func TestARouteIsRefusedRatherThanLoseAGuard(t *testing.T) {
+	for _, rule := range []string{`Host("b.test")`, `(Host("b.test"))`} {
+		_, err := read(t, labelled("routers.open.rule="+rule, `routers.guard.rule=Host("b.test") && Path("/admin")`,
+			"routers.guard.middlewares=login@file"), Options{})
+		if err == nil || !strings.Contains(err.Error(), "would serve its requests without login@file") {
+			t.Errorf("%s: got %v, want a refusal", rule, err)
+		}
+	}
+}
+
+func TestARouteWhoseLimitNoSiteTakesIsLeftOut(t *testing.T) {
+	leavesOut(t, converts(t, behind("ratelimit.average=-1"), map[string]string{"Site/a-test spec.hosts": ""}), "rateLimit.requests")
 }
 
 func TestARedirectDoesNotReplaceTheGuardOfItsRouter(t *testing.T) {
@@ -92,7 +99,7 @@ func (l byKind) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse,
 	return all, nil
 }
 
-func TestAnOptionalRouteFailsNoApply(t *testing.T) {
+func TestAHostThatIsTakenFailsNoApply(t *testing.T) {
 	for want, c := range map[string]Cluster{
 		"site/p/own exists already": byKind{{Kind: "Site", Namespace: "p", Name: "own"}: {"spec.hosts": `["a.test"]`}},
 	} {
@@ -109,8 +116,8 @@ func withSite(f api.Fields) byKind {
 	return byKind{siteKey("p", "a.test"): f, config.Key("p", inventory): {inventoryField: `"Site/a-test"`}}
 }
 
-func TestAnOptionalRouteTakesNoHostFromAWrittenSite(t *testing.T) {
-	own := api.Key{Kind: "Site", Namespace: "p", Name: "own"}
+func TestLabelsTakeNoHostFromAWrittenSite(t *testing.T) {
+	own, foreign := api.Key{Kind: "Site", Namespace: "p", Name: "own"}, api.Key{Kind: "Site", Namespace: "q", Name: "all"}
 	for name, c := range map[string]struct {
 		cluster byKind
 		beside  []api.Spec
@@ -122,14 +129,19 @@ func TestAnOptionalRouteTakesNoHostFromAWrittenSite(t *testing.T) {
 		"in place of labels": {cluster: withSite(api.Fields{"spec.routes.r.to": `"a:80"`, "spec.routes.r.auth.basic": `"users"`})},
 		"to another service": {cluster: byKind{own: {"spec.to": `"b:80"`}}, served: true},
 		"from labels":        {cluster: withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"}), served: true},
+
+		"with a guard in another project": {cluster: byKind{foreign: {"spec.hosts": `["*.test"]`, "spec.auth.basic": `"users"`}}},
+		"open, in another project":        {cluster: byKind{foreign: {"spec.hosts": `["*.test"]`}}, served: true},
 	} {
-		p, err := read(t, behind("ratelimit.average=5"), Options{Beside: c.beside})
-		if err != nil {
-			t.Fatal(err)
-		}
-		gone, err := p.Track(t.Context(), c.cluster, false)
-		if served := servedTo(p, "a.test", "/") != ""; served != c.served || len(gone) > 0 || err != nil {
-			t.Errorf("beside a site %s: served: %t; deleted: %v; %v", name, served, gone, err)
+		for _, services := range []string{labelled(), behind("ratelimit.average=5")} {
+			p, err := read(t, services, Options{Beside: c.beside})
+			if err != nil {
+				t.Fatal(err)
+			}
+			gone, err := p.Track(t.Context(), c.cluster, true)
+			if served := servedTo(p, "a.test", "/") != ""; served != c.served || len(gone) > 0 || err != nil {
+				t.Errorf("%s beside a site %s: served: %t; deleted: %v; %v", services, name, served, gone, err)
+			}
 		}
 	}
 }

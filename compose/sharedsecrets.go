@@ -16,8 +16,7 @@ func isCredentialHeader(name string) bool {
 	return credentialHeader().MatchString(name) || confidential(strings.ReplaceAll(name, "-", "_"))
 }
 
-// refuseMissingSecrets refuses a project whose routes need a secret that a shared project lacks. It must not run on trial, where a
-// refusal only leaves the route out, and so deletes its site.
+// refuseMissingSecrets refuses a project whose routes need a secret that a shared project lacks.
 func refuseMissingSecrets(p *conversion) {
 	for _, name := range p.source.ServiceNames() {
 		settings := strings.Join(p.proxies.routers[name].settingsInUse(p.proxies), "\n")

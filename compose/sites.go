@@ -112,6 +112,7 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 func (s *service) site(name string, tls bool) api.Fields {
 	site := s.object(siteKey(s.Namespace, name), "the host "+name)
 	site["spec.hosts"] = api.List(name)
+	s.served = append(s.served, servedHost{s.in.Name, name})
 	s.giveErrorPage(site)
 
 	if !tls {

@@ -115,6 +115,7 @@ func (r traefikRouter) options(scope proxy.Scope, scheme string) *routeOptions {
 	if options.guards() && scope.Prefix != "" && !options.directory {
 		options.set("partial", "true") // the guard of /admin covers /admin.php
 	}
+	options.validate(scope.Host)
 	return options
 }
 
@@ -167,7 +168,6 @@ func (r traefikRouter) serve(options *routeOptions, port int, tls bool) {
 		s.omit(label, "it is served without %s, which has no counterpart in a site", setting)
 	}
 
-	r.noteIfOptional(scope.Host, options.optional)
 	options.writeRedirects(s.site(scope.Host, tls))
 	if !options.redirectsAll() {
 		s.route(scope.Host, options, port, tls)
@@ -210,7 +210,6 @@ func (r traefikRouter) passthrough() []string {
 
 	for _, host := range hosts {
 		r.service.route(host, newRouteOptions(""), port, false)["spec.tls.passthrough"] = "true"
-		r.noteIfOptional(host, false)
 	}
 	r.converted = append(r.converted, r.name)
 	return append(used, r.name+".tls.passthrough")
