@@ -36,20 +36,20 @@ func (s *service) takeBases(in *types.BuildConfig) map[string]Build {
 
 // buildOf converts the build of another service.
 func (s *service) buildOf(name string) Build {
-	trial := newConversion(s.computer)
-	trial.Namespace, trial.source, trial.vars, trial.building = s.Namespace, s.source, s.vars, true
+	scratch := newConversion(s.computer)
+	scratch.Namespace, scratch.source, scratch.vars, scratch.building = s.Namespace, s.source, s.vars, true
 	copied := s.source.WithServicesDisabled().AllServices()
-	base := service{conversion: trial, in: copied[name], place: place{trial, "services." + name}}
+	base := service{conversion: scratch, in: copied[name], place: place{scratch, "services." + name}}
 	base.build(base.takeImage())
 
 	if _, selected := s.source.Services[name]; !selected { // otherwise it reports them itself
-		s.Omitted, s.errs = append(s.Omitted, trial.Omitted...), append(s.errs, trial.errs...)
+		s.Omitted, s.errs = append(s.Omitted, scratch.Omitted...), append(s.errs, scratch.errs...)
 	}
-	if len(trial.builds) == 0 {
+	if len(scratch.builds) == 0 {
 		s.refuse("build.additional_contexts", "%s has no build; name its image, as in docker-image://NAME", name)
 		return Build{}
 	}
-	return trial.builds[0]
+	return scratch.builds[0]
 }
 
 // needsItself reports whether the build of a service needs its own image, directly or not.

@@ -20,7 +20,7 @@ const copyMark = "starling-copy"
 
 // markCopy marks a project with shared networks that runs under another name than its own. Staging must not find production's names.
 func (s *service) markCopy() {
-	if s.lines == nil { // a trial has not read the files
+	if s.lines == nil { // a scratch conversion has not read the files
 		return
 	}
 	if len(sharedNetworks(s.source, s.source.AllServices()[s.in.Name])) > 0 && !slices.Contains(s.ownNames(), s.source.Name) {

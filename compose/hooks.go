@@ -21,26 +21,26 @@ func (s *service) hooks() {
 // hooksAt converts the hooks of a moment. Their names keep the order of the list. Since each may rely on the earlier ones, it omits all
 // if one can't be converted.
 func (s *service) hooksAt(setting, moment string, list []types.ServiceHook) {
-	trial := service{conversion: s.conversion, place: s.place, out: api.Fields{}}
+	scratch := service{conversion: s.conversion, place: s.place, out: api.Fields{}}
 	for i, h := range list {
 		at := fmt.Sprintf("%s%s.hook-%02d.", app, moment, i+1)
-		trial.set(at+"command", api.List(s.sealWords(hookAt(setting, i), h.Command)...))
-		trial.set(at+"user", api.Str(strings.Trim(h.User, ":")))
-		trial.set(at+"workdir", api.Str(h.WorkingDir))
+		scratch.set(at+"command", api.List(s.sealWords(hookAt(setting, i), h.Command)...))
+		scratch.set(at+"user", api.Str(strings.Trim(h.User, ":")))
+		scratch.set(at+"workdir", api.Str(h.WorkingDir))
 		for name, value := range s.ownVariables(h) {
 			variable := entry{s.in.Name, hookAt(setting, i) + "." + name}
-			trial.out[api.Child(at+"env", name)] = api.Str(s.seal(variable, value, s.vars.words[variable]))
+			scratch.out[api.Child(at+"env", name)] = api.Str(s.seal(variable, value, s.vars.words[variable]))
 		}
 		if h.Privileged {
 			s.omit(setting+".privileged", "a hook has the rights of its container")
 		}
 	}
 
-	if problem := s.hookProblem(trial.out, moment); problem != "" {
+	if problem := s.hookProblem(scratch.out, moment); problem != "" {
 		s.omit(setting, "%s", problem)
 		return
 	}
-	maps.Copy(s.out, trial.out)
+	maps.Copy(s.out, scratch.out)
 }
 
 // hookProblem returns why a peer would refuse the hooks of a moment, or "".

@@ -214,15 +214,15 @@ func newConversion(from computer.Access) *conversion {
 func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 	copied := p.source.WithServicesDisabled()
 	for _, name := range names {
-		trial := newConversion(p.computer)
-		trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
-		trial.separated, trial.proxies, trial.adoption = p.separated, p.proxies, p.adoption
-		trial.roots = p.roots
-		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
+		scratch := newConversion(p.computer)
+		scratch.Namespace, scratch.source, scratch.vars, scratch.awaiting = p.Namespace, p.source, p.vars, p.awaiting
+		scratch.separated, scratch.proxies, scratch.adoption = p.separated, p.proxies, p.adoption
+		scratch.roots = p.roots
+		s := service{conversion: scratch, in: copied.DisabledServices[name], place: place{scratch, "services." + name}}
 		s.convert()
-		p.unbuilt = append(p.unbuilt, trial.unbuilt...)
+		p.unbuilt = append(p.unbuilt, scratch.unbuilt...)
 		keys = append(keys, pod.Sources(p.Namespace, p.deployed[name])...)
-		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
+		keys = append(append(keys, scratch.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
 	}
 	return keys
 }

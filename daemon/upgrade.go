@@ -32,7 +32,7 @@ func (d *Daemon) runUpgrader(ctx context.Context) error {
 		d.cfg.Logger.Warn("the backup's upgrade may resume; `peer upgrade pause` stops it", "error", err)
 	}
 	err := d.upgrader.Run(ctx)
-	if errors.Is(err, upgrade.ErrTrial) {
+	if errors.Is(err, upgrade.ErrProbation) {
 		d.lengthenLeases(ctx)
 	}
 	return err

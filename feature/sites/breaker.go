@@ -15,7 +15,7 @@ import (
 const (
 	// tripAfter is the number of failures in a row after which a pod is skipped.
 	tripAfter = 5
-	// It then gets one request on trial after firstPause. The pause doubles with each trial, up to longestPause.
+	// It then gets one request as a retest after firstPause. The pause doubles with each retest, up to longestPause.
 	firstPause, longestPause = 10 * time.Second, time.Minute
 )
 
@@ -31,7 +31,7 @@ type breaker struct {
 	unreachable bool // the last one did not reach the pod
 	// The others are zero until the breaker trips.
 	tripped time.Time
-	until   time.Time // the next trial
+	until   time.Time // the next retest
 	backoff retry.Backoff
 }
 
@@ -74,8 +74,8 @@ func (bs *breakers) removeLocked(route routeKey, pod netip.AddrPort) {
 	}
 }
 
-// admit notes that a pod gets a request, and reports whether that is its trial.
-func (bs *breakers) admit(route routeKey, pod netip.AddrPort, now time.Time) (trial bool) {
+// admit notes that a pod gets a request, and reports whether that is its retest.
+func (bs *breakers) admit(route routeKey, pod netip.AddrPort, now time.Time) (retest bool) {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 
@@ -125,7 +125,7 @@ func (bs *breakers) skipped(route routeKey, pods []netip.AddrPort, traits Traits
 	return list
 }
 
-// paused returns the pods of a route whose breaker has tripped, and whose trial is not due. Unlike skipped, it has no limit.
+// paused returns the pods of a route whose breaker has tripped, and whose retest is not due. Unlike skipped, it has no limit.
 func (bs *breakers) paused(route routeKey, now time.Time) map[netip.AddrPort]bool {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()

@@ -91,6 +91,6 @@ func TestARequestTriesOnePodInDoubtUnlessItKeepsFailing(t *testing.T) {
 
 	b.clock = b.clock.Add(firstPause)
 	if _, ok := b.pick(v, b.at); !ok {
-		t.Error("no pod in doubt gets a trial")
+		t.Error("no pod in doubt gets a retest")
 	}
 }

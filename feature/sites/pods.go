@@ -153,7 +153,7 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 			visit: s.visit, pod: to.pod, tried: s.tried, began: p.now(), doubted: to.traits.Doubted,
 			repeatable: s.left > 0 && forward.Repeatable(r),
 		}
-		trial := p.breakers.admit(v.key(), to.pod, a.began)
+		retest := p.breakers.admit(v.key(), to.pod, a.began)
 		answer, err := p.send(w, r, a, to, &s)
 		if err == nil || !s.excuse(to, err) {
 			p.record(v, to.pod, r, answer, err, a.began)
@@ -168,8 +168,8 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 			continue
 		}
 
-		// The visitor need not suffer for the trial of a pod that was known to fail.
-		if trial && a.repeatable && isServerError(answer.StatusCode) && p.hasOther(s.visit, s.tried) {
+		// The visitor need not suffer for the retest of a pod that was known to fail.
+		if retest && a.repeatable && isServerError(answer.StatusCode) && p.hasOther(s.visit, s.tried) {
 			answer.Discard()
 			p.attempts.end(a)
 			continue

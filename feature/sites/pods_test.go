@@ -72,7 +72,7 @@ func TestFailingPodIsSkippedUntilItRecovers(t *testing.T) {
 			t.Errorf("%s: %d requests failed in the first second, want %d", method, failed, tripAfter)
 		}
 		if failed, asked := b.load(method, 12), b.asked[0].Load(); failed != most || asked != tripAfter+1 {
-			t.Errorf("%s: then %d failed, want %d; the pod got %d in all, want one trial", method, failed, most, asked)
+			t.Errorf("%s: then %d failed, want %d; the pod got %d in all, want one retest", method, failed, most, asked)
 		}
 
 		b.broken[0].Store(false)

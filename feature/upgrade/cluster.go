@@ -148,7 +148,7 @@ func requests(all []Machine, r Request, digests map[string]string, only []string
 			if m.To != r.To {
 				return nil, fmt.Errorf("%s is checking version %s; run `peer upgrade pause`, and try again when `peer upgrade status` shows the result", m.Name, m.To)
 			}
-			own = m.Request // the result of its trial counts
+			own = m.Request // the result of its probation counts
 		}
 		own.Paused = !m.selected(only)
 		edits = append(edits, patch(m, own.fields()))
@@ -176,7 +176,7 @@ func patch(m Machine, f api.Fields) *apiv1.Edit {
 }
 
 // follow reports the progress of the upgrade until it has ended. It fails if a machine does, or if a machine or
-// the peer stays silent for longer than a trial explains.
+// the peer stays silent for longer than a probation explains.
 func (c *Cluster) follow(ctx context.Context) error {
 	patience := 2*c.Timeout + 30*time.Second
 	said, well := map[string]string{}, time.Now()

@@ -5,6 +5,6 @@
 // the release (releases.go, upgrader.go).
 //
 // The old program decides whether the new one works. It stops its peer, runs the new one as a child process, and
-// compares the machine's health with that from before (trial.go, health.go). Only then does it replace the program's
-// file. So a crash or a power cut during the trial leads back to the old program.
+// compares the machine's health with that from before (probation.go, health.go). Only then does it replace the program's
+// file. So a crash or a power cut during the probation leads back to the old program.
 package upgrade

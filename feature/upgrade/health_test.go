@@ -6,7 +6,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 )
 
-func TestAReleaseThatIgnoresUsersFailsItsTrial(t *testing.T) {
+func TestAReleaseThatIgnoresUsersFailsItsProbation(t *testing.T) {
 	with := &apiv1.HealthResponse{Checks: map[string]*apiv1.Check{apiv1.UsersCheck: {}}}
 	if _, err := worse(baseline(with, with), with); err != nil {
 		t.Errorf("a release with users: %v", err)
@@ -16,7 +16,7 @@ func TestAReleaseThatIgnoresUsersFailsItsTrial(t *testing.T) {
 	}
 }
 
-func TestAReleaseThatIgnoresRanksFailsItsTrial(t *testing.T) {
+func TestAReleaseThatIgnoresRanksFailsItsProbation(t *testing.T) {
 	with := &apiv1.HealthResponse{Checks: map[string]*apiv1.Check{apiv1.RanksCheck: {}}}
 	if _, err := worse(baseline(with, with), with); err != nil {
 		t.Errorf("a release with ranks: %v", err)

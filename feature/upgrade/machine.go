@@ -10,7 +10,7 @@ import (
 const (
 	Paused   = "paused"   // it is left out until a person continues
 	Waiting  = "waiting"  // for its turn, or for the release
-	Checking = "checking" // the new program runs on trial
+	Checking = "checking" // the new program runs on probation
 	Done     = "done"
 	Failed   = "failed" // the old program runs
 )
@@ -24,7 +24,7 @@ type Request struct {
 	From, To string
 	Digest   string // of the archive for the machine's architecture
 	Paused   bool
-	// Check is how long the trial lasts, and Timeout how long the machine may be unhealthy during it.
+	// Check is how long the probation lasts, and Timeout how long the machine may be unhealthy during it.
 	Check, Timeout time.Duration
 }
 
@@ -72,7 +72,7 @@ func MachineOf(name string, alive bool, f, status api.Fields) Machine {
 }
 
 // waitsFor returns the machine that m has to wait for, if there is one. Machines go in the order of their names.
-// All wait while one is on trial, has failed or is silent, unless a person has left that one out.
+// All wait while one is on probation, has failed or is silent, unless a person has left that one out.
 func (m Machine) waitsFor(all []Machine) (Machine, bool) {
 	for _, o := range all {
 		included := o.To != "" && !o.Paused

@@ -86,7 +86,7 @@ func TestConcurrentRequestsAreNotConfused(t *testing.T) {
 	})
 }
 
-func TestTrialEndsWhenTheMachineGetsWorse(t *testing.T) {
+func TestProbationEndsWhenTheMachineGetsWorse(t *testing.T) {
 	type health = *apiv1.HealthResponse
 	sample := func(n int64) health {
 		return &apiv1.HealthResponse{Requests: 100 * n, Errors: 2 * n, Checks: map[string]*apiv1.Check{
@@ -132,8 +132,8 @@ func TestTrialEndsWhenTheMachineGetsWorse(t *testing.T) {
 	}
 }
 
-// After a power cut, the program that starts shows whether the trial had succeeded. The file is that of version 0.1.0.
-func TestPowerCutDuringTheTrial(t *testing.T) {
+// After a power cut, the program that starts shows whether the probation had succeeded. The file is that of version 0.1.0.
+func TestPowerCutDuringTheProbation(t *testing.T) {
 	for version, want := range map[string]string{"1": Failed, "2": Done} {
 		if got := New(Config{Releases: Releases{Data: "testdata/v0.1.0"}, Version: version}).Report(); got.Phase != want || got.Request != 7 {
 			t.Errorf("version %s reports %v, want %s", version, got, want)

@@ -27,8 +27,8 @@ import (
 	"starling.dev/starling/kinds/host"
 )
 
-// ErrTrial ends a peer that is ready to try a new program. [Process.Run] continues from there.
-var ErrTrial = errors.New("a new program is ready for its trial")
+// ErrProbation ends a peer that is ready to try a new program. [Process.Run] continues from there.
+var ErrProbation = errors.New("a new program is ready for its probation")
 
 // state is what a machine remembers of its last upgrade. The old and the new program both read it.
 type state struct {
@@ -85,7 +85,7 @@ type Config struct {
 	Accept func(ctx context.Context, program string) error
 }
 
-// Upgrader is the part of a peer that waits for its machine's turn, and prepares the trial.
+// Upgrader is the part of a peer that waits for its machine's turn, and prepares the probation.
 type Upgrader struct {
 	cfg   Config
 	state atomic.Pointer[state]
@@ -95,7 +95,7 @@ type Upgrader struct {
 func New(cfg Config) *Upgrader {
 	s := load(cfg.Data)
 	switch {
-	case s.Phase != Checking || cfg.Process.role == roleTrial:
+	case s.Phase != Checking || cfg.Process.role == roleProbation:
 	case s.To == cfg.Version:
 		s = s.ended(nil)
 	default:
@@ -112,7 +112,7 @@ func (u *Upgrader) Report() host.Upgrade {
 	return host.Upgrade{Request: s.Number, Phase: s.Phase, Reason: s.Reason}
 }
 
-// Run waits until the context ends, or until it returns ErrTrial.
+// Run waits until the context ends, or until it returns ErrProbation.
 func (u *Upgrader) Run(ctx context.Context) error {
 	u.cfg.remove("*.part") // left by a crash
 	if !u.cfg.Process.Restarted() && u.state.Load().Phase == Failed {
@@ -126,7 +126,7 @@ func (u *Upgrader) Run(ctx context.Context) error {
 			continue
 		}
 		err := u.prepare(ctx, r)
-		if errors.Is(err, ErrTrial) {
+		if errors.Is(err, ErrProbation) {
 			return err
 		}
 		_ = os.Remove(u.cfg.Process.candidate())
@@ -173,7 +173,7 @@ func (u *Upgrader) prepare(ctx context.Context, r Request) error {
 	if now, due := u.due(ctx); err != nil || !due || now != r {
 		return err
 	}
-	return cmp.Or(state{Request: r, Phase: Checking, Before: baseline(first, second)}.save(u.cfg.Data), ErrTrial)
+	return cmp.Or(state{Request: r, Phase: Checking, Before: baseline(first, second)}.save(u.cfg.Data), ErrProbation)
 }
 
 // fetch makes a release the candidate. It asks the other machines if this one has no sound archive.

@@ -12,13 +12,13 @@ const (
 	Takeover = "compose-takeover"
 	// FieldStage is the field of that config with the takeover's stage.
 	FieldStage = "spec.values.stage"
-	// StageTrial is the stage in which Docker's containers are stopped, and the host ports of the namespace are still closed.
-	StageTrial = "trial"
+	// StageShakedown is the stage in which Docker's containers are stopped, and the host ports of the namespace are still closed.
+	StageShakedown = "trial"
 )
 
 // ClosesPorts reports whether a config keeps the host ports of its namespace closed.
 func ClosesPorts(o *lifecycle.Object) bool {
-	return o.Key.Name == Takeover && !o.Deleted && o.Fields.String(FieldStage) == StageTrial
+	return o.Key.Name == Takeover && !o.Deleted && o.Fields.String(FieldStage) == StageShakedown
 }
 
 var unfinishedDoc = finding.Doc{

@@ -15,7 +15,7 @@ const (
 	upgradePaused = "UpgradePaused"
 )
 
-// upgradePatience is how long an upgrade may be without a machine on trial.
+// upgradePatience is how long an upgrade may be without a machine on probation.
 const upgradePatience = time.Hour
 
 // upgradeState summarizes the cluster's upgrade.
@@ -24,7 +24,7 @@ type upgradeState struct {
 	behind []string
 	// failed is a machine that has gone back to the old version, or "". reason says why.
 	failed, reason string
-	// moving says that a machine is on trial, or that the next one has not waited too long.
+	// moving says that a machine is on probation, or that the next one has not waited too long.
 	moving bool
 }
 

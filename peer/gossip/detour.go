@@ -14,16 +14,16 @@ import (
 
 // Membership's packets use the connection for frames where UDP does not arrive. For a machine that can't be dialed, they use
 // nothing else: its address may be a private one of another place. For a machine that has left several probes unanswered, they use
-// both, since the fault may lie with the answers. Trial packets, which the machine confirms by a frame, show when UDP works again.
+// both, since the fault may lie with the answers. Test packets, which the machine confirms by a frame, show when UDP works again.
 
 const (
 	// UDP is doubted after doubtProbes probes in a row, and doubtAfter, without an answer.
 	doubtProbes = 3
 	doubtAfter  = 3 * time.Second
-	// trialEvery is the least time between two trials of one path. After blockedTrials, it is reported as blocked.
-	trialEvery    = 2 * time.Second
-	blockedTrials = 4
-	// confirmEvery is the least time between two confirmations. Anyone can send a trial packet.
+	// pathTestEvery is the least time between two tests of one path. After blockedPathTests, it is reported as blocked.
+	pathTestEvery    = 2 * time.Second
+	blockedPathTests = 4
+	// confirmEvery is the least time between two confirmations. Anyone can send a test packet.
 	confirmEvery = 10 * time.Millisecond
 	// forgetAfter is how long the state of a path is kept without a packet to it.
 	forgetAfter = 10 * time.Minute
@@ -31,8 +31,8 @@ const (
 	maxArrivals = 256
 )
 
-// trialMark begins a trial packet. The sender's ID and a nonce of 8 bytes follow.
-const trialMark = "starling-trial/1"
+// pathTestMark begins a test packet. The sender's ID and a nonce of 8 bytes follow.
+const pathTestMark = "starling-trial/1"
 
 // detours decides the way of each packet, and receives those that come as frames.
 type detours struct {
@@ -41,7 +41,7 @@ type detours struct {
 
 	mu        sync.Mutex
 	of        map[crdt.MachineID]*udpPath // only while a probe is unanswered, or UDP is doubted
-	confirmed time.Time                   // when this machine last confirmed a trial
+	confirmed time.Time                   // when this machine last confirmed a test
 }
 
 // arrival is a packet that came as a frame.
@@ -57,9 +57,9 @@ type udpPath struct {
 	probes      int       // unanswered ones, in a row
 	first, last time.Time // of the first of them, and of the last packet
 	doubted     bool
-	nonce       uint64    // of all trials
-	trials      int       // in a row, while the machine was connected
-	tried       time.Time // time of the last trial
+	nonce       uint64    // of all tests
+	pathTests   int       // in a row, while the machine was connected
+	tried       time.Time // time of the last test
 }
 
 // isIndirect reports whether packets to a machine use only its connection.
@@ -81,9 +81,9 @@ func (d *detours) send(id crdt.MachineID, packet []byte) error {
 	return nil
 }
 
-// sentByUDP records a packet. If UDP is doubted and the machine is connected, it sends a copy as a frame. It returns a trial
+// sentByUDP records a packet. If UDP is doubted and the machine is connected, it sends a copy as a frame. It returns a test
 // packet if one is due.
-func (d *detours) sentByUDP(id crdt.MachineID, to netip.AddrPort, packet []byte, isProbe bool, now time.Time) (trial []byte) {
+func (d *detours) sentByUDP(id crdt.MachineID, to netip.AddrPort, packet []byte, isProbe bool, now time.Time) (pathTest []byte) {
 	c := d.t.connOf(id)
 
 	d.mu.Lock()
@@ -100,22 +100,22 @@ func (d *detours) sentByUDP(id crdt.MachineID, to netip.AddrPort, packet []byte,
 
 	path.to, path.last = plainAddress(to), now
 	unanswered := path.probes >= doubtProbes && now.Sub(path.first) >= doubtAfter
-	path.doubted = (path.doubted || unanswered) && c != nil && c.hasPaths.Load() // no other machine would confirm a trial
+	path.doubted = (path.doubted || unanswered) && c != nil && c.hasPaths.Load() // no other machine would confirm a test
 	if isProbe {
 		path.probes++
 	}
 	if !path.doubted {
-		path.trials = 0
+		path.pathTests = 0
 		return nil
 	}
 
 	_ = c.queue.push(frame{framePacket, bytes.Clone(packet)}, true)
-	if now.Sub(path.tried) < trialEvery {
+	if now.Sub(path.tried) < pathTestEvery {
 		return nil
 	}
 	path.tried = now
-	path.trials++
-	return binary.BigEndian.AppendUint64(append([]byte(trialMark), d.t.self[:]...), path.nonce)
+	path.pathTests++
+	return binary.BigEndian.AppendUint64(append([]byte(pathTestMark), d.t.self[:]...), path.nonce)
 }
 
 // answered records an answer to a probe, from a machine or from an address. One of them is zero.
@@ -128,21 +128,21 @@ func (d *detours) answered(id crdt.MachineID, from netip.AddrPort) {
 	})
 }
 
-// blocked reports whether several trials in a row did not arrive at a machine, and then also their address.
+// blocked reports whether several tests in a row did not arrive at a machine, and then also their address.
 func (d *detours) blocked(id crdt.MachineID) (netip.Addr, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	if path := d.of[id]; path != nil && path.trials > blockedTrials {
+	if path := d.of[id]; path != nil && path.pathTests > blockedPathTests {
 		return path.to.Addr(), true
 	}
 	return netip.Addr{}, false
 }
 
-// takeTrial confirms a trial packet to its sender. It ignores any other packet.
-func (d *detours) takeTrial(packet []byte, now time.Time) {
-	body, isTrial := bytes.CutPrefix(packet, []byte(trialMark))
-	if !isTrial || len(body) != len(crdt.MachineID{})+8 {
+// takePathTest confirms a test packet to its sender. It ignores any other packet.
+func (d *detours) takePathTest(packet []byte, now time.Time) {
+	body, isPathTest := bytes.CutPrefix(packet, []byte(pathTestMark))
+	if !isPathTest || len(body) != len(crdt.MachineID{})+8 {
 		return
 	}
 	c := d.t.connOf(crdt.MachineID(body))

@@ -32,7 +32,7 @@ const (
 	frameAsk     frameType = 10 // body: a nonce and the ID of a machine; asks whether the receiver can carry to it (carriers.go)
 	frameOffer   frameType = 11 // body: the nonce of a frameAsk, and one byte: 1 for yes
 	framePacket  frameType = 12 // body: a packet of membership (detour.go)
-	frameArrived frameType = 13 // body: the nonce of a trial packet that has arrived by UDP
+	frameArrived frameType = 13 // body: the nonce of a test packet that has arrived by UDP
 	frameSeen    frameType = 14 // body: the IP address at which the sender sees the receiver (seen.go)
 )
 

@@ -114,8 +114,8 @@ func (w *wire) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error)
 	plain, ok := w.keys.openPacket(b, w.label, nil)
 	isProbe := ok && w.losses.sent(to, plain, time.Now())
 	if w.paths != nil {
-		if trial := w.paths.detours.sentByUDP(id, to, b, isProbe, time.Now()); trial != nil {
-			_ = w.writeUDP(trial, to) // the packet below fails alike
+		if pathTest := w.paths.detours.sentByUDP(id, to, b, isProbe, time.Now()); pathTest != nil {
+			_ = w.writeUDP(pathTest, to) // the packet below fails alike
 		}
 	}
 	err = w.writeUDP(b, to)
@@ -195,7 +195,7 @@ func (w *wire) receive() {
 		now := time.Now()
 		plain, ok := w.keys.openPacket(buf[:n], w.label, scratch)
 		if !ok && w.paths != nil {
-			w.paths.detours.takeTrial(buf[:n], now)
+			w.paths.detours.takePathTest(buf[:n], now)
 		}
 		if !ok || checkPacket(plain) != nil {
 			continue

@@ -59,7 +59,7 @@ func TestAnUpgradeCutsNothingOff(t *testing.T) {
 	projects.add(t, "mail", mirrorService(helloImage, `ports: ["18090:80"], `+placedOn("m2")))
 	projects.add(t, "beat", fmt.Sprintf("{image: %q}", helloImage))
 	projects.deploy(t, c)
-	c.must(t, 1, "fork", "store", "trial")
+	c.must(t, 1, "fork", "store", "scratch")
 	c.sh(t, 3, "nft 'table inet wall { chain input { type filter hook input priority 0; th dport 18090 drop; }; }'")
 	s := stranger{c.lan(t)}
 	check(t, s.Up(t.Context()))

@@ -77,7 +77,7 @@ func TestTakeoverMovesAWholeProject(t *testing.T) {
 	w.keepsAll(t, "a delete and a deploy")
 }
 
-// staysClosed checks that the database of a trial works, and takes no row from outside for a while.
+// staysClosed checks that the database of a shakedown works, and takes no row from outside for a while.
 func (h homeServer) staysClosed(t *testing.T, w *writer) {
 	before := w.acked.Load()
 	until(t, "the database answers in its pod", func() bool {
@@ -85,7 +85,7 @@ func (h homeServer) staysClosed(t *testing.T, w *writer) {
 		return h.ask(t, 1, "", "exec", "home/db", "--", "sh", "-c", psql).code == 0
 	})
 	if w.acked.Load() != before {
-		t.Error("the trial has taken rows")
+		t.Error("the shakedown has taken rows")
 	}
 }
 
@@ -114,7 +114,7 @@ func TestTakeoverSurvivesAnInterruptionAtEachStage(t *testing.T) {
 	says(t, h.disturb(t, "stopping Docker's", interrupt), "Docker's containers run again")
 	h.onlyDockerServes(t, w, "Ctrl-C")
 
-	h.shell(t, "touch ../home-shared/ok") // no earlier trial could end
+	h.shell(t, "touch ../home-shared/ok") // no earlier shakedown could end
 	h.disturb(t, "opening ports", (*os.Process).Kill)
 	h.takeOver(t)
 	h.dockerHas(t, "exited no:0")

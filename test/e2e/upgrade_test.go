@@ -163,7 +163,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	}
 }
 
-// In a cluster that is two releases behind, today's program neither passes its trial nor runs on a new machine. Both name the step.
+// In a cluster that is two releases behind, today's program neither passes its probation nor runs on a new machine. Both name the step.
 func TestAPeerBelowTheFloorStopsUpgradesAndJoins(t *testing.T) {
 	const step = "first upgrade all machines to " + level.FloorRelease
 	older := filepath.Join(t.TempDir(), "peer")

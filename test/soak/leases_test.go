@@ -200,7 +200,7 @@ func (f *field) startDatabase(t *testing.T, programs string) {
 	}
 }
 
-// awaitShortLease waits until the database would be back soon after the loss of its machine. Otherwise the trial would prove nothing.
+// awaitShortLease waits until the database would be back soon after the loss of its machine. Otherwise the experiment would prove nothing.
 func (f *field) awaitShortLease(t *testing.T, home int) {
 	t.Helper()
 	until(t, "the database has a copy and a short lease", func() error {

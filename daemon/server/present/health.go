@@ -44,7 +44,7 @@ func AddHealth(c *peer.Core, out *apiv1.HealthResponse) {
 	}
 }
 
-// checkConnection also fails for a peer that is too old. The previous release has passed that check, so it ends the trial of this one.
+// checkConnection also fails for a peer that is too old. The previous release has passed that check, so it ends the probation of this one.
 func checkConnection(c *peer.Core, m peer.MemberInfo) *apiv1.Check {
 	if !m.Alive {
 		return &apiv1.Check{Fault: "the machine is silent"}

@@ -8,8 +8,8 @@ import (
 	"starling.dev/starling/kinds/pod"
 )
 
-// A trial compares the processes of a pod only while the spec of its check stays the same.
-func TestOnlyASuccessfulEndExcusesAPodFromATrial(t *testing.T) {
+// An upgrade's probation compares the processes of a pod only while the spec of its check stays the same.
+func TestOnlyASuccessfulEndExcusesAPodFromProbation(t *testing.T) {
 	digest := func(status api.Fields) string {
 		spec := api.Fields{"spec.containers.app.image": `"a"`, "spec.containers.setup.role": `"init"`}
 		return checkDigest(&apiv1.Object{Id: "id", Fields: spec, Status: status})

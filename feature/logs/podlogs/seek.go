@@ -53,8 +53,8 @@ func (s search) start(l Log) (r *oci.LogReader, count int, err error) {
 			return r, 0, err
 		}
 
-		trial := *r // it has read nothing, so the two share nothing
-		first, count, err := s.scan(l, &trial)
+		scratch := *r // it has read nothing, so the two share nothing
+		first, count, err := s.scan(l, &scratch)
 		// The first line may lack its beginning, so it must not be needed.
 		if err != nil || whole || (s.query.Tail > 0 && count > s.query.Tail) || (!first.IsZero() && first.Before(s.query.Since)) {
 			return r, count, err

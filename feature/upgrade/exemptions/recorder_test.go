@@ -34,7 +34,7 @@ func TestOnlyAnUpgradeOrAnOldBackupCoversEverything(t *testing.T) {
 		want    bool
 	}{
 		{"the first of two", earlier, earlier, lifecycle.Member{}, true},
-		{"after a failed trial", earlier, present, lifecycle.Member{}, false},
+		{"after a failed probation", earlier, present, lifecycle.Member{}, false},
 		{"after a member", earlier, present, lifecycle.Member{Untrusted: true}, true},
 		{"a restart", present, earlier, lifecycle.Member{}, false},
 		{"a new cluster", 0, 0, lifecycle.Member{Removed: true}, false},

@@ -82,7 +82,7 @@ func (s *Shop) Run(ctx context.Context, e Event) (Result, error) {
 		return Result{}, fmt.Errorf("arrange the shop: %w", err)
 	}
 
-	t := &trial{shop: s, machine: e.hits(s), visitors: &visitors{lab: s.lab, patience: giveUpAfter}}
+	t := &experiment{shop: s, machine: e.hits(s), visitors: &visitors{lab: s.lab, patience: giveUpAfter}}
 	during, end := context.WithCancel(ctx)
 	err := slices.Concat(e.script, script{converge, calm(calmFor)}).run(during, t)
 	ended := time.Now()

@@ -12,25 +12,25 @@ func cutPower(meanwhile ...step) script {
 }
 
 func partition(d time.Duration) script {
-	cut := func(_ context.Context, t *trial) error {
+	cut := func(_ context.Context, t *experiment) error {
 		return t.shop.lab.Partition([][]int{without(Three.workers(), t.machine), {t.machine}})
 	}
-	heal := func(_ context.Context, t *trial) error { return t.shop.lab.Heal() }
+	heal := func(_ context.Context, t *experiment) error { return t.shop.lab.Heal() }
 	return script{visitThere, begin, cut, pause(d), heal, recovery}
 }
 
 func blackout(d time.Duration) script {
-	off := func(ctx context.Context, t *trial) error { return atOnce(ctx, Three.workers(), t.shop.lab.Kill) }
-	on := func(ctx context.Context, t *trial) error { return atOnce(ctx, Three.workers(), t.shop.lab.Start) }
+	off := func(ctx context.Context, t *experiment) error { return atOnce(ctx, Three.workers(), t.shop.lab.Kill) }
+	on := func(ctx context.Context, t *experiment) error { return atOnce(ctx, Three.workers(), t.shop.lab.Start) }
 	return script{begin, off, pause(d), on, calm(calmFor)}
 }
 
 func forget() script {
-	return script{begin, func(_ context.Context, t *trial) error { return t.shop.lab.Forget(t.machine) }, recovery}
+	return script{begin, func(_ context.Context, t *experiment) error { return t.shop.lab.Forget(t.machine) }, recovery}
 }
 
 func renumber() script {
-	change := func(_ context.Context, t *trial) error {
+	change := func(_ context.Context, t *experiment) error {
 		_, err := t.shop.lab.Renumber(t.machine)
 		return err
 	}
@@ -39,7 +39,7 @@ func renumber() script {
 
 // loseCarrier hits the rented machine that connects the homes. The visitors enter at the other.
 func loseCarrier() script {
-	aim := func(ctx context.Context, t *trial) error {
+	aim := func(ctx context.Context, t *experiment) error {
 		err := until(ctx, "a machine carries the tunnel between the homes", func() bool {
 			t.machine = t.shop.carrier(ctx, t.shop.db)
 			return t.machine != 0

@@ -7,8 +7,8 @@ import (
 	"starling.dev/starling/internal/syncs"
 )
 
-// trial is the state of one run of an event.
-type trial struct {
+// experiment is the state of one run of an event.
+type experiment struct {
 	shop     *Shop
 	machine  int // that the event hits
 	visitors *visitors
@@ -17,12 +17,12 @@ type trial struct {
 }
 
 // step is one action or wait of an event. Its context ends with the event.
-type step func(context.Context, *trial) error
+type step func(context.Context, *experiment) error
 
 // script lists the steps of an event. One of them is begin.
 type script []step
 
-func (s script) run(ctx context.Context, t *trial) error {
+func (s script) run(ctx context.Context, t *experiment) error {
 	for _, do := range s {
 		if err := do(ctx, t); err != nil {
 			return err
@@ -32,7 +32,7 @@ func (s script) run(ctx context.Context, t *trial) error {
 }
 
 // begin starts the visitors, and then the measurement.
-func begin(ctx context.Context, t *trial) error {
+func begin(ctx context.Context, t *experiment) error {
 	for _, stream := range []Stream{App, Solo, Order} {
 		t.visitors.send(ctx, stream, t.shop.door)
 	}
@@ -42,33 +42,35 @@ func begin(ctx context.Context, t *trial) error {
 	return err
 }
 
-func visitThere(ctx context.Context, t *trial) error {
+func visitThere(ctx context.Context, t *experiment) error {
 	t.visitors.send(ctx, There, t.machine)
 	return nil
 }
 
 func pause(d time.Duration) step {
-	return func(ctx context.Context, _ *trial) error {
+	return func(ctx context.Context, _ *experiment) error {
 		syncs.After(ctx, d)
 		return ctx.Err()
 	}
 }
 
 func calm(d time.Duration) step {
-	return func(ctx context.Context, t *trial) error { return t.visitors.awaitCalm(ctx, d) }
+	return func(ctx context.Context, t *experiment) error { return t.visitors.awaitCalm(ctx, d) }
 }
 
 // recovery waits for a longer calm, since a fault may take some time to show.
-func recovery(ctx context.Context, t *trial) error { return t.visitors.awaitCalm(ctx, 20*time.Second) }
+func recovery(ctx context.Context, t *experiment) error {
+	return t.visitors.awaitCalm(ctx, 20*time.Second)
+}
 
-func converge(ctx context.Context, t *trial) error { return t.shop.converge(ctx) }
+func converge(ctx context.Context, t *experiment) error { return t.shop.converge(ctx) }
 
-func powerOff(ctx context.Context, t *trial) error { return t.shop.lab.Kill(ctx, t.machine) }
+func powerOff(ctx context.Context, t *experiment) error { return t.shop.lab.Kill(ctx, t.machine) }
 
 // start starts the machine, or only its peer.
-func start(ctx context.Context, t *trial) error { return t.shop.lab.Start(ctx, t.machine) }
+func start(ctx context.Context, t *experiment) error { return t.shop.lab.Start(ctx, t.machine) }
 
-func newHome(ctx context.Context, t *trial) error {
+func newHome(ctx context.Context, t *experiment) error {
 	err := until(ctx, "the volume has a new home", func() bool {
 		home, generation := t.shop.home(ctx)
 		return home != t.machine && generation > t.shop.generation

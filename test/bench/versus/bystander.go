@@ -54,12 +54,12 @@ func Bystander(ctx context.Context, o Options) (rows []report.Row, err error) {
 	}
 	defer w.remove()
 
-	now, base := bystanderTrial{w.peer, samples{}}, bystanderTrial{filepath.Join(w.dir, bystanderBase), samples{}}
+	now, base := bystanderExperiment{w.peer, samples{}}, bystanderExperiment{filepath.Join(w.dir, bystanderBase), samples{}}
 	if err := compat.Build(ctx, ".", bystanderBase, base.program); err != nil {
 		return nil, err
 	}
 	for round := range o.Rounds {
-		for _, t := range []bystanderTrial{now, base} {
+		for _, t := range []bystanderExperiment{now, base} {
 			if err := t.run(ctx, w.archive); err != nil {
 				return nil, err
 			}
@@ -78,20 +78,20 @@ func Bystander(ctx context.Context, o Options) (rows []report.Row, err error) {
 	return rows, nil
 }
 
-// bystanderTrial measures one program. The pods run on the first machine.
-type bystanderTrial struct {
+// bystanderExperiment measures one program. The pods run on the first machine.
+type bystanderExperiment struct {
 	program string
 	samples samples
 }
 
-func (t bystanderTrial) first() command { return command{t.program, "--lab", bystanderLab + "/1"} }
+func (t bystanderExperiment) first() command { return command{t.program, "--lab", bystanderLab + "/1"} }
 
-func (t bystanderTrial) lab(ctx context.Context, words ...string) error {
+func (t bystanderExperiment) lab(ctx context.Context, words ...string) error {
 	return command{t.program, "lab"}.with(words...).run(ctx, "--name", bystanderLab)
 }
 
 // run measures one round.
-func (t bystanderTrial) run(ctx context.Context, archive string) (err error) {
+func (t bystanderExperiment) run(ctx context.Context, archive string) (err error) {
 	defer func() { err = errors.Join(err, t.lab(context.WithoutCancel(ctx), "down")) }()
 	if err := t.lab(ctx, "up", "--nodes", "1"); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (t bystanderTrial) run(ctx context.Context, archive string) (err error) {
 	return t.measurePods(ctx, l)
 }
 
-func (t bystanderTrial) measureJoin(ctx context.Context, l *lab.Lab, size int) error {
+func (t bystanderExperiment) measureJoin(ctx context.Context, l *lab.Lab, size int) error {
 	var entries [2]float64
 	for i := range entries {
 		if err := t.grow(ctx, l, size-1+i); err != nil {
@@ -136,7 +136,7 @@ func (t bystanderTrial) measureJoin(ctx context.Context, l *lab.Lab, size int) e
 }
 
 // grow raises the number of machines in the lab's file, since no command adds one.
-func (t bystanderTrial) grow(ctx context.Context, l *lab.Lab, size int) error {
+func (t bystanderExperiment) grow(ctx context.Context, l *lab.Lab, size int) error {
 	file := filepath.Join(filepath.Dir(l.Log(1)), "..", "lab.json")
 	var state map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(read("%s", file)), &state); err != nil {
@@ -154,7 +154,7 @@ func (t bystanderTrial) grow(ctx context.Context, l *lab.Lab, size int) error {
 	return t.lab(ctx, "up")
 }
 
-func (t bystanderTrial) measurePods(ctx context.Context, l *lab.Lab) error {
+func (t bystanderExperiment) measurePods(ctx context.Context, l *lab.Lab) error {
 	var others []int
 	for n := 2; n <= manyMachines; n++ {
 		others = append(others, l.PID(n))
@@ -185,7 +185,7 @@ func (t bystanderTrial) measurePods(ctx context.Context, l *lab.Lab) error {
 	return err
 }
 
-func (t bystanderTrial) startPods(ctx context.Context, prefix string, count int) error {
+func (t bystanderExperiment) startPods(ctx context.Context, prefix string, count int) error {
 	for i := range count {
 		name := fmt.Sprint(prefix, i)
 		spec := fmt.Sprintf("{kind: Pod, name: %s, spec: {require: {work: here}, containers: {app: {image: %q}}}}", name, image)

@@ -55,9 +55,9 @@ func Growth(ctx context.Context, o Options) (rows []report.Row, err error) {
 
 	now, before := growthCosts{samples{}, samples{}}, growthCosts{samples{}, samples{}}
 	for round := range o.Rounds {
-		err := (&growthTrial{program: w.peer}).run(ctx, now)
+		err := (&growthExperiment{program: w.peer}).run(ctx, now)
 		if err == nil && o.Before != "" {
-			err = (&growthTrial{program: o.Before}).run(ctx, before)
+			err = (&growthExperiment{program: o.Before}).run(ctx, before)
 		}
 		if err != nil {
 			return nil, err
@@ -95,15 +95,15 @@ func (c growthCosts) rows(prefix string) (rows []report.Row) {
 	return rows
 }
 
-// growthTrial is one round of [Growth], in a lab of one machine.
-type growthTrial struct {
+// growthExperiment is one round of [Growth], in a lab of one machine.
+type growthExperiment struct {
 	program string
 	lab     *lab.Lab
 	// The numbers of applications, and of revisions of the config, that exist so far.
 	applications, revisions int
 }
 
-func (t *growthTrial) run(ctx context.Context, costs growthCosts) (err error) {
+func (t *growthExperiment) run(ctx context.Context, costs growthCosts) (err error) {
 	labs := command{t.program, "lab"}
 	defer func() { err = errors.Join(err, labs.run(context.WithoutCancel(ctx), "down", "--name", growthLab)) }()
 	if err := labs.run(ctx, "up", "--name", growthLab, "--nodes", "1"); err != nil {
@@ -129,7 +129,7 @@ func (t *growthTrial) run(ctx context.Context, costs growthCosts) (err error) {
 	return t.withApplications(ctx, 10*fewApplications, costs.many)
 }
 
-func (t *growthTrial) withRevisions(ctx context.Context, size int, costs samples) error {
+func (t *growthExperiment) withRevisions(ctx context.Context, size int, costs samples) error {
 	client := t.lab.Client(1)
 	for ; t.revisions < size; t.revisions++ {
 		edit := &apiv1.Edit{
@@ -143,7 +143,7 @@ func (t *growthTrial) withRevisions(ctx context.Context, size int, costs samples
 	return t.measure(ctx, historyDiff, costs)
 }
 
-func (t *growthTrial) withApplications(ctx context.Context, size int, costs samples) error {
+func (t *growthExperiment) withApplications(ctx context.Context, size int, costs samples) error {
 	if err := t.add(ctx, size-t.applications); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (t *growthTrial) withApplications(ctx context.Context, size int, costs samp
 	return nil
 }
 
-func (t *growthTrial) add(ctx context.Context, count int) error {
+func (t *growthExperiment) add(ctx context.Context, count int) error {
 	var specs strings.Builder
 	for range count {
 		specs.WriteString(strings.ReplaceAll(growthSpec, "#", strconv.Itoa(t.applications)))
@@ -166,7 +166,7 @@ func (t *growthTrial) add(ctx context.Context, count int) error {
 
 // measure records the mean of several runs of a command, each with the work that follows it. In the smaller cluster, only some runs
 // collect garbage, so a median would leave that cost out.
-func (t *growthTrial) measure(ctx context.Context, name string, costs samples) error {
+func (t *growthExperiment) measure(ctx context.Context, name string, costs samples) error {
 	if err := t.settle(ctx); err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (t *growthTrial) measure(ctx context.Context, name string, costs samples) e
 	return nil
 }
 
-func (t *growthTrial) perform(ctx context.Context, name string) error {
+func (t *growthExperiment) perform(ctx context.Context, name string) error {
 	if name == oneMore {
 		return t.add(ctx, 1)
 	}
@@ -195,12 +195,12 @@ func (t *growthTrial) perform(ctx context.Context, name string) error {
 	return err
 }
 
-func (t *growthTrial) peer(ctx context.Context, input, line string) error {
+func (t *growthExperiment) peer(ctx context.Context, input, line string) error {
 	_, err := run(ctx, input, command{t.program, "--lab", growthLab + "/1"}.with(strings.Fields(line)...)...)
 	return err
 }
 
-func (t *growthTrial) settle(ctx context.Context) error {
+func (t *growthExperiment) settle(ctx context.Context) error {
 	const window, idle = 250 * time.Millisecond, 5 * time.Millisecond
 	return until(ctx, "the peer is at rest", func() bool {
 		before := cpuTime(t.lab.PID(1))

@@ -46,7 +46,7 @@ func Machines(ctx context.Context, o Options) ([]report.Row, error) {
 			if round == 0 {
 				found[i] = samples{}
 			}
-			if err := (labTrial{l, found[i], o.Rest}).run(ctx, w.archive); err != nil {
+			if err := (labExperiment{l, found[i], o.Rest}).run(ctx, w.archive); err != nil {
 				return nil, fmt.Errorf("%d machines: %w", l.nodes, err)
 			}
 			progress("round %d of %d, %d machines: %v", round+1, o.Rounds, l.nodes, found[i])
@@ -81,14 +81,14 @@ func labRows(found []samples) (rows []report.Row) {
 	return rows
 }
 
-// labTrial is one round of one lab.
-type labTrial struct {
+// labExperiment is one round of one lab.
+type labExperiment struct {
 	lab     starling
 	samples samples
 	rest    time.Duration
 }
 
-func (t labTrial) run(ctx context.Context, archive string) (err error) {
+func (t labExperiment) run(ctx context.Context, archive string) (err error) {
 	defer func() { err = errors.Join(err, t.lab.stop(context.WithoutCancel(ctx))) }()
 	if err := t.measure(joinTime, joinCPU, func() error { return t.lab.up(ctx) }); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (t labTrial) run(ctx context.Context, archive string) (err error) {
 }
 
 // measure records how long a function takes, and the processor time of the whole computer meanwhile.
-func (t labTrial) measure(seconds, processor string, do func() error) error {
+func (t labExperiment) measure(seconds, processor string, do func() error) error {
 	began, busy := time.Now(), busySeconds()
 	err := do()
 	t.samples.add(seconds, time.Since(began).Seconds())
@@ -124,7 +124,7 @@ func (t labTrial) measure(seconds, processor string, do func() error) error {
 }
 
 // atRest records the means of all peers.
-func (t labTrial) atRest(ctx context.Context) error {
+func (t labExperiment) atRest(ctx context.Context) error {
 	pause := settleTime
 	if t.lab.nodes > small {
 		pause = lingerTime

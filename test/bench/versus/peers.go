@@ -66,7 +66,7 @@ func Peers(ctx context.Context, o Options) ([]report.Row, error) {
 	all := contenders(w, o)
 	for round := range o.Rounds {
 		for _, c := range all {
-			t := trial{system: c.system, samples: c.samples, rest: o.Rest, strangers: processes()}
+			t := experiment{system: c.system, samples: c.samples, rest: o.Rest, strangers: processes()}
 			if err := t.run(ctx, w.archive); err != nil {
 				return nil, fmt.Errorf("%s: %w", c.name, err)
 			}
@@ -146,8 +146,8 @@ func rowsOf(all []contender) (rows []report.Row) {
 	})
 }
 
-// trial is one round of one system.
-type trial struct {
+// experiment is one round of one system.
+type experiment struct {
 	system  system
 	samples samples
 	rest    time.Duration
@@ -155,7 +155,7 @@ type trial struct {
 	strangers map[int][]string
 }
 
-func (t trial) run(ctx context.Context, archive string) (err error) {
+func (t experiment) run(ctx context.Context, archive string) (err error) {
 	defer func() { err = errors.Join(err, t.system.stop(context.WithoutCancel(ctx))) }()
 	if err := t.system.start(ctx, archive); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (t trial) run(ctx context.Context, archive string) (err error) {
 }
 
 // fill starts 65 containers: five single ones, ten that it then rolls, and fifty.
-func (t trial) fill(ctx context.Context) error {
+func (t experiment) fill(ctx context.Context) error {
 	var singles []float64
 	for n := range 5 {
 		name := fmt.Sprint("single", n)
@@ -208,7 +208,7 @@ func (t trial) fill(ctx context.Context) error {
 }
 
 // roll rolls the ten replicas. It counts Starling's failed requests, also while the surge is removed afterwards.
-func (t trial) roll(ctx context.Context) error {
+func (t experiment) roll(ctx context.Context) error {
 	if v, ok := t.system.(visited); ok {
 		stop, err := v.visit(ctx, "ten")
 		if err != nil {
@@ -228,7 +228,7 @@ func (t trial) roll(ctx context.Context) error {
 }
 
 // timePut returns the seconds until all replicas run with an argument, and none with the replaced one.
-func (t trial) timePut(ctx context.Context, name string, replicas int, argument, replaced string) (float64, error) {
+func (t experiment) timePut(ctx context.Context, name string, replicas int, argument, replaced string) (float64, error) {
 	began := time.Now()
 	if err := t.system.put(ctx, name, replicas, argument); err != nil {
 		return 0, err
@@ -239,7 +239,7 @@ func (t trial) timePut(ctx context.Context, name string, replicas int, argument,
 	return time.Since(began).Seconds(), err
 }
 
-func (t trial) atRest(ctx context.Context, memory, processor string) {
+func (t experiment) atRest(ctx context.Context, memory, processor string) {
 	syncs.After(ctx, settleTime)
 	own := t.own(func([]string) bool { return true })
 	began, used := time.Now(), cpuTime(own...)
@@ -249,12 +249,12 @@ func (t trial) atRest(ctx context.Context, memory, processor string) {
 }
 
 // helpers returns the processes that Starling runs for its containers, other than the shims.
-func (t trial) helpers() []int {
+func (t experiment) helpers() []int {
 	return t.own(func(args []string) bool { return slices.Contains(args, "logger") })
 }
 
 // own returns the system's processes that match.
-func (t trial) own(matches func(args []string) bool) (pids []int) {
+func (t experiment) own(matches func(args []string) bool) (pids []int) {
 	for pid, args := range processes() {
 		if t.strangers[pid] == nil && args[0] != application && matches(args) {
 			pids = append(pids, pid)

@@ -50,9 +50,9 @@ func Pending(ctx context.Context, o Options) (rows []report.Row, err error) {
 
 	now, before := samples{}, samples{}
 	for round := range o.Rounds {
-		err := pendingTrial{starling{w.peer, small}, now, o.Rest}.run(ctx, w.archive)
+		err := pendingExperiment{starling{w.peer, small}, now, o.Rest}.run(ctx, w.archive)
 		if err == nil && o.Before != "" {
-			err = pendingTrial{starling{o.Before, small}, before, o.Rest}.run(ctx, w.archive)
+			err = pendingExperiment{starling{o.Before, small}, before, o.Rest}.run(ctx, w.archive)
 		}
 		if err != nil {
 			return nil, err
@@ -71,10 +71,10 @@ func Pending(ctx context.Context, o Options) (rows []report.Row, err error) {
 	return rows, nil
 }
 
-// pendingTrial is one round of [Pending].
-type pendingTrial labTrial
+// pendingExperiment is one round of [Pending].
+type pendingExperiment labExperiment
 
-func (t pendingTrial) run(ctx context.Context, archive string) (err error) {
+func (t pendingExperiment) run(ctx context.Context, archive string) (err error) {
 	defer func() { err = errors.Join(err, t.lab.stop(context.WithoutCancel(ctx))) }()
 	if err := t.lab.start(ctx, archive); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (t pendingTrial) run(ctx context.Context, archive string) (err error) {
 	)
 }
 
-func (t pendingTrial) fill(ctx context.Context) error {
+func (t pendingExperiment) fill(ctx context.Context) error {
 	const pod = "---\nkind: Pod\nname: p%d-%d\nspec: {require: {none: here}, containers: {app: {image: %q}}}\n"
 	began := time.Now()
 	for file := range 10 {
@@ -119,7 +119,7 @@ func (t pendingTrial) fill(ctx context.Context) error {
 	return nil
 }
 
-func (t pendingTrial) atRest(ctx context.Context) error {
+func (t pendingExperiment) atRest(ctx context.Context) error {
 	syncs.After(ctx, releaseTime)
 	peers, err := t.lab.peers()
 	if err != nil {
@@ -140,7 +140,7 @@ func (t pendingTrial) atRest(ctx context.Context) error {
 }
 
 // timeCommand records the milliseconds of several runs of a command. Each must end with exitCode.
-func (t pendingTrial) timeCommand(ctx context.Context, name string, exitCode int, args ...string) error {
+func (t pendingExperiment) timeCommand(ctx context.Context, name string, exitCode int, args ...string) error {
 	const runs = 15
 	for range runs {
 		began := time.Now()

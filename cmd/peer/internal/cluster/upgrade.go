@@ -19,7 +19,7 @@ A release that would ignore a field in use, or open something that is closed, is
 The machines go in the order of their names; one that already reports the archive's version is skipped. The file
 release.pub in the data directory may hold several further trusted keys. dpkg still lists the old version afterwards.
 
-A machine is healthy if its steps, pods, services, sites, DNS and connections work as before. Its trial fails if:
+A machine is healthy if its steps, pods, services, sites, DNS and connections work as before. Its probation fails if:
   - the new peer ends, or is unhealthy for --timeout in all;
   - a container restarts or fails without an edit, except a job or a worker that has finished its work;
   - at least five requests to its sites fail, at more than twice the earlier rate plus one percentage point.

@@ -49,7 +49,7 @@ func (p *Plan) checkSharing(user, path string, writes bool) {
 	}
 }
 
-// checkNetworks names the containers outside of the project that share a network with it. A trial may not notice their loss.
+// checkNetworks names the containers outside of the project that share a network with it. A shakedown may not notice their loss.
 func (p *Plan) checkNetworks(others []docker.Container) {
 	for _, replicas := range p.containers {
 		for _, c := range others {
@@ -75,7 +75,7 @@ func (p *Plan) checkFiles(given []string) {
 
 // checkCluster fails unless the cluster can take the project.
 func (t *Takeover) checkCluster(ctx context.Context, p *Plan) error {
-	// A trial closes the ports of the whole namespace, and a site would lead to it.
+	// A shakedown closes the ports of the whole namespace, and a site would lead to it.
 	for _, kind := range append([]string{"Site", "Service"}, command.WorkloadKinds...) {
 		got, err := t.Peer.Get(ctx, &apiv1.GetRequest{Kind: kind, Namespace: p.project.Namespace})
 		if err != nil {
@@ -104,7 +104,7 @@ func (t *Takeover) checkCluster(ctx context.Context, p *Plan) error {
 }
 
 // checkFirewall returns the first fault with a severity that `peer doctor --fix` repairs. Docker's own rules are a common one, and a
-// trial would not notice them.
+// shakedown would not notice them.
 func (t *Takeover) checkFirewall(ctx context.Context, severity string) error {
 	got, err := t.Peer.Doctor(ctx, &apiv1.DoctorRequest{})
 	for _, f := range got.GetFindings() {

@@ -17,7 +17,7 @@ import (
 	"starling.dev/starling/netstack"
 )
 
-// checkEntrances looks for the ways by which clients reach a service in Docker, and won't afterwards. A trial does not notice them,
+// checkEntrances looks for the ways by which clients reach a service in Docker, and won't afterwards. A shakedown does not notice them,
 // since its ports are closed. Unless the person has accepted the loss, it is refused.
 func (p *Plan) checkEntrances(others []docker.Container, accepted bool) {
 	var losses []string

@@ -41,7 +41,7 @@ func (t *Takeover) fallBack(ctx context.Context, started bool) error {
 
 	t.Say("going back to Docker")
 	if started {
-		if err := t.endTrial(ctx); errors.Is(err, errServed) {
+		if err := t.endShakedown(ctx); errors.Is(err, errServed) {
 			return err
 		} else if err != nil {
 			return fmt.Errorf(unfinished, err)
@@ -66,8 +66,8 @@ func (t *Takeover) fallBack(ctx context.Context, started bool) error {
 	return nil
 }
 
-// endTrial deletes the objects of the trial, unless the ports have opened. A request whose answer was lost may have opened them.
-func (t *Takeover) endTrial(ctx context.Context) error {
+// endShakedown deletes the objects of the shakedown, unless the ports have opened. A request whose answer was lost may have opened them.
+func (t *Takeover) endShakedown(ctx context.Context) error {
 	var j *journal
 	err := t.until(ctx, "the peer does not answer", func() (_ bool, err error) {
 		j, err = openJournal(ctx, t.Session, t.journal.key.Namespace)
@@ -93,7 +93,7 @@ func (t *Takeover) endTrial(ctx context.Context) error {
 	return t.remove(ctx, "end the trial", keys)
 }
 
-// remove deletes objects of the trial, and waits until they and their pods are gone.
+// remove deletes objects of the shakedown, and waits until they and their pods are gone.
 func (t *Takeover) remove(ctx context.Context, message string, keys []api.Key) error {
 	var edits []*apiv1.Edit
 	for _, key := range keys {
@@ -105,7 +105,7 @@ func (t *Takeover) remove(ctx context.Context, message string, keys []api.Key) e
 			edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: o.GetKey()})
 		}
 	}
-	if _, err := t.journal.write(ctx, config.StageTrial, message, edits...); err != nil {
+	if _, err := t.journal.write(ctx, config.StageShakedown, message, edits...); err != nil {
 		return err
 	}
 

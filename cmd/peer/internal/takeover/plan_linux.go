@@ -60,7 +60,7 @@ func (t *Takeover) Plan(ctx context.Context, project *compose.Project, edits []*
 	p.checkEntrances(t.others, t.AllowUnreachable)
 	p.checkFiles(t.Files)
 	if !t.NoFallback {
-		p.checkTrial()
+		p.checkShakedown()
 	}
 	if err := errors.Join(append(p.problems, t.checkCluster(ctx, p), p.measure())...); err != nil {
 		return nil, err
@@ -181,12 +181,12 @@ func replicasOf(f api.Fields) int {
 	return 1
 }
 
-// checkTrial looks for services that a trial affects.
-func (p *Plan) checkTrial() {
+// checkShakedown looks for services that a shakedown affects.
+func (p *Plan) checkShakedown() {
 	for _, e := range p.edits {
 		for _, link := range api.Fields(e.GetFields()).Strings(service.FieldLinks) {
 			other, _, _ := strings.Cut(link, "/")
-			p.warn("%s finds the project's names during the trial, and a fallback would lose what it writes; "+
+			p.warn("%s finds the project's names while its ports are closed, and a fallback would lose what it writes; "+
 				"if it writes to the project, stop it, or add --no-fallback", other)
 		}
 	}

@@ -131,28 +131,28 @@ func TestAVariableThatTheShellHasLostIsRefused(t *testing.T) {
 	}
 }
 
-func TestATrialHasNoTunnelNoUpdatesAndNoSharedNetwork(t *testing.T) {
+func TestAShakedownHasNoTunnelNoUpdatesAndNoSharedNetwork(t *testing.T) {
 	tunnel := running("b", 1)
 	tunnel.Config.Image = "registry.example:5000/cloudflared:1"
 	p := planOf(t, `network_mode: host, x-update: {schedule: "@daily"}}, b: {image: b`, running("a", 1), tunnel)
-	p.checkTrial()
+	p.checkShakedown()
 
-	trial := &Plan{edits: p.trialEdits()}
-	if a := trial.fields(p.project.Services["a"].Workload); a == nil || sharesNetwork(a) || a.Has("spec.update.schedule") {
+	shakedown := &Plan{edits: p.shakedownEdits()}
+	if a := shakedown.fields(p.project.Services["a"].Workload); a == nil || sharesNetwork(a) || a.Has("spec.update.schedule") {
 		t.Errorf("the service has %v", a)
 	}
-	if trial.fields(p.project.Services["b"].Workload) != nil {
+	if shakedown.fields(p.project.Services["b"].Workload) != nil {
 		t.Error("the tunnel runs")
 	}
 
 	p = planOf(t, `depends_on: [b]}, b: {image: b`, running("a", 1), tunnel)
-	p.checkTrial()
+	p.checkShakedown()
 	if !strings.Contains(fmt.Sprint(p.problems), "--no-fallback") {
 		t.Errorf("the problems are %v", p.problems)
 	}
 }
 
-func TestAWorkerThatHasJustCrashedHoldsUpTheTrial(t *testing.T) {
+func TestAWorkerThatHasJustCrashedHoldsUpTheShakedown(t *testing.T) {
 	check := planOf(t, "", running("a", 1)).podCheck(t.Context(), "m1")
 	for restarts, holdsUp := range map[string]bool{"0": false, "1": true} {
 		status := api.Fields{"status.containers.app.restarts": restarts, "status.containers.app.started": api.Time(time.Now().Add(time.Hour))}

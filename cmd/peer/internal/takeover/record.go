@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/kinds/config"
 )
 
-// The stages beside [config.StageTrial].
+// The stages beside [config.StageShakedown].
 const (
 	stageCopying = "copying"
 	stageDone    = "done"
@@ -32,9 +32,9 @@ type record struct {
 // state is stored, so its fields keep their names.
 type state struct {
 	Adoption compose.Adoption `json:"adoption"`
-	// Containers lists Docker's containers as they were before a trial.
+	// Containers lists Docker's containers as they were before a shakedown.
 	Containers []original `json:"containers,omitempty"`
-	// Created lists the objects that a trial creates and a fallback deletes, as KIND/NAME.
+	// Created lists the objects that a shakedown creates and a fallback deletes, as KIND/NAME.
 	Created []string `json:"created,omitempty"`
 	// Fallbacks makes the start of each fallback a revision, which a late request to open the ports then conflicts with.
 	Fallbacks int `json:"fallbacks,omitempty"`

@@ -65,7 +65,7 @@ func (t *Takeover) prepare(ctx context.Context, p *Plan) error {
 	if err := t.checkDocker(ctx, p, func(_, _ docker.Container) bool { return true }); err != nil {
 		return err
 	}
-	return t.recordTrial(ctx, p)
+	return t.recordShakedown(ctx, p)
 }
 
 // checkDocker lists the containers again. It fails if the plan no longer fits them, or unless each is as expected.
@@ -81,8 +81,8 @@ func (t *Takeover) checkDocker(ctx context.Context, p *Plan, expected func(befor
 	return errors.Join(p.problems...)
 }
 
-// recordTrial closes the ports, and records all that a fallback needs.
-func (t *Takeover) recordTrial(ctx context.Context, p *Plan) error {
+// recordShakedown closes the ports, and records all that a fallback needs.
+func (t *Takeover) recordShakedown(ctx context.Context, p *Plan) error {
 	j, levels := t.journal, p.levels()
 	j.Containers, j.Created = nil, nil
 	for _, c := range t.own {
@@ -92,12 +92,12 @@ func (t *Takeover) recordTrial(ctx context.Context, p *Plan) error {
 		}
 		j.Containers = append(j.Containers, original{ID: c.ID, Restart: c.Restart(), Running: c.State.Running, Level: level})
 	}
-	for _, e := range p.trialEdits() {
+	for _, e := range p.shakedownEdits() {
 		if key := client.KeyOf(e.GetKey()); p.created[key] && !volume.Is(key) && !secret.Is(key) {
 			j.Created = append(j.Created, key.Kind+"/"+key.Name)
 		}
 	}
-	_, err := j.write(ctx, config.StageTrial, "stop Docker's containers")
+	_, err := j.write(ctx, config.StageShakedown, "stop Docker's containers")
 	return err
 }
 

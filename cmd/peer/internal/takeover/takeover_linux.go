@@ -30,7 +30,7 @@ type Config struct {
 	Files []string
 	// Without names the services that stop, and get no successor.
 	Without []string
-	// NoFallback skips the trial.
+	// NoFallback skips the shakedown.
 	NoFallback bool
 	// AllowUnreachable accepts that services lose routes or ports.
 	AllowUnreachable bool
@@ -80,7 +80,7 @@ func isLocal(address string) bool {
 // ErrDone means that the project was taken over before. The person has been told.
 var ErrDone = errors.New("the project was taken over before")
 
-// Inspect implements [compose.Options.Adoption]. It finds the project in Docker. If a trial was interrupted, it first falls back,
+// Inspect implements [compose.Options.Adoption]. It finds the project in Docker. If a shakedown was interrupted, it first falls back,
 // so that Docker serves even if this run fails early.
 func (t *Takeover) Inspect(ctx context.Context, name, namespace string) (_ *compose.Adoption, err error) {
 	t.inspecting.Lock()
@@ -99,7 +99,7 @@ func (t *Takeover) Inspect(ctx context.Context, name, namespace string) (_ *comp
 		return nil, fmt.Errorf("%s belongs to the takeover of a project on %s; repeat the command there", j.key, j.Adoption.Machine)
 	case j.served:
 		return nil, t.confirmDone(ctx)
-	case j.stage == config.StageTrial:
+	case j.stage == config.StageShakedown:
 		t.Say("an earlier takeover was interrupted")
 		if err := t.fallBack(context.WithoutCancel(ctx), true); err != nil {
 			return nil, err

@@ -25,9 +25,9 @@ import (
 const roleEnv = "STARLING_UPGRADE"
 
 const (
-	roleSupervisor = "supervisor" // the old program, which watches the trial
-	roleTrial      = "trial"      // the new program, as its child
-	roleRestarted  = "restarted"  // either program, after the trial
+	roleSupervisor = "supervisor" // the old program, which watches the probation
+	roleProbation  = "trial"      // the new program, as its child
+	roleRestarted  = "restarted"  // either program, after the probation
 )
 
 // Process is the peer's process. It keeps its ID during an upgrade, so that no service manager has to take part.
@@ -53,12 +53,12 @@ func (p Process) Restarted() bool { return p.role != "" }
 // candidate returns the file of the new program.
 func (p Process) candidate() string { return p.program + ".new" }
 
-// Run runs the peer, or the trial that it has prepared. data is the peer's data directory, and socket its socket.
+// Run runs the peer, or the probation that it has prepared. data is the peer's data directory, and socket its socket.
 func (p Process) Run(ctx context.Context, data, socket string, log *slog.Logger, peer func() error) error {
 	reapChildren()
 	if p.role != roleSupervisor {
 		err := peer()
-		if errors.Is(err, ErrTrial) && ctx.Err() == nil {
+		if errors.Is(err, ErrProbation) && ctx.Err() == nil {
 			return p.become(roleSupervisor)
 		}
 		return err
@@ -103,7 +103,7 @@ func (p Process) try(ctx context.Context, s state, peer *client.Client) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	cmd := exec.CommandContext(ctx, p.candidate())
-	cmd.Args, cmd.Env, cmd.Stdout, cmd.Stderr = os.Args, append(os.Environ(), roleEnv+"="+roleTrial), os.Stdout, os.Stderr
+	cmd.Args, cmd.Env, cmd.Stdout, cmd.Stderr = os.Args, append(os.Environ(), roleEnv+"="+roleProbation), os.Stdout, os.Stderr
 	cmd.SysProcAttr = endsWithParent()
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, stopTime
 	if err := cmd.Start(); err != nil {

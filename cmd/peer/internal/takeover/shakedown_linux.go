@@ -24,13 +24,13 @@ import (
 
 // try runs the project while no visitor can reach it, and fails unless it becomes ready.
 func (t *Takeover) try(ctx context.Context, p *Plan, check deploy.PodCheck) error {
-	edits := p.trialEdits()
+	edits := p.shakedownEdits()
 	if err := t.demandNew(ctx, edits); err != nil {
 		return err
 	}
 
 	t.Say("starting with closed ports")
-	done, err := t.journal.write(ctx, config.StageTrial, t.message(), edits...)
+	done, err := t.journal.write(ctx, config.StageShakedown, t.message(), edits...)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func imageName(c docker.Container) string {
 	return strings.TrimSuffix(name, "@sha256")
 }
 
-// holdTunnel keeps a service out of the trial, unless another one needs it.
+// holdTunnel keeps a service out of the shakedown, unless another one needs it.
 func (p *Plan) holdTunnel(name string) {
 	tunnel := p.project.Services[name].Workload
 	for other, s := range p.project.Services {
@@ -86,9 +86,9 @@ func (p *Plan) holdTunnel(name string) {
 	p.row("network", p.containers[name][0].Name, "is a tunnel, and starts when the ports open")
 }
 
-// trialEdits returns the edits that give visitors no way in, while the record closes the host ports. They leave out the sites, the
+// shakedownEdits returns the edits that give visitors no way in, while the record closes the host ports. They leave out the sites, the
 // tunnels, the updates, and the objects of other files except secrets. A pod in the machine's network gets one of its own.
-func (p *Plan) trialEdits() (edits []*apiv1.Edit) {
+func (p *Plan) shakedownEdits() (edits []*apiv1.Edit) {
 	for _, e := range p.edits {
 		key, f := client.KeyOf(e.GetKey()), api.Fields(e.GetFields()).Clone()
 		if isSite(e) || p.tunnels[key] || (p.project.Objects[key] == nil && !secret.Is(key)) {
