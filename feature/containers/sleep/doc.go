@@ -7,7 +7,7 @@
 // holds (gate.go), and the containers that are suspended. So one procedure continues after a restart of the peer, an edit of the
 // pod, or an error: if the gate holds ports and no container runs, the pod sleeps on, and otherwise it wakes.
 //
-// Start reading at cycle.go. docs/adr/0372-pods-sleep-below-their-steps.md has the reasons.
+// Start reading at cycle.go. docs/adr/0372-idle-pods.md has the reasons.
 //
 // The part in gate*.go holds the new TCP connections of a pod while its programs don't run.
 //
