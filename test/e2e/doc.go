@@ -6,7 +6,7 @@
 // what a user does: pods, edits, history, streams, why. Others cover failures: trouble at the start, joining,
 // lost machines, partitions.
 //
-// The tests of `peer why` are one suite (go test -tags system ./e2e -run TestWhy). The files why_* contain its tables of
+// The tests of `peer why` are one suite (go test -tags system ./test/e2e -run TestWhy). The files why_* contain its tables of
 // causes, grouped by what they need of the lab. A new kind of fault or object is one more entry.
 //
 // The tests need root. They remove their lab, and at their start also what a killed run left behind.

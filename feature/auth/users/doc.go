@@ -1,3 +1,3 @@
-// Package users adds, changes and describes users and tokens. Package identity stores them, and package access says what their roles
+// Package users adds, changes and describes users and tokens. Package identity stores them, and package auth says what their roles
 // may do. Start reading at [Change].
 package users

@@ -1,4 +1,4 @@
-// Package updater makes projects follow their tags. It writes ordinary change sets with snapshots, which package project judges.
+// Package updater makes projects follow their tags. It writes ordinary change sets with snapshots, which package projects judges.
 //
 // [Updater.Round] looks at each group of deployments that share a tag. check.go finds an update, rollout.go writes it, and
 // [Voters.Confirm] gets the consent of a majority before each write. [Updater.Plan] is the update that a person asks for. All state

@@ -1,3 +1,3 @@
-// Package gather takes measurements on request. [Local] answers for this machine, and [Cluster] asks all machines. Package measure
+// Package gather takes measurements on request. [Local] answers for this machine, and [Cluster] asks all machines. Package telemetry
 // combines their answers.
 package gather
