@@ -38,8 +38,7 @@ func KeyOf(k *apiv1.Key) api.Key { return rpc.KeyOf(k) }
 // PodsOf returns the pods of an object.
 func PodsOf(ctx context.Context, peer apiv1connect.StarlingClient, parent *apiv1.Key) ([]*apiv1.Object, error) {
 	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: parent.GetNamespace(), Parent: KeyOf(parent).String()})
-	owner := api.Str(KeyOf(parent).String()) // an older peer sends all pods
-	return slices.DeleteFunc(got.GetObjects(), func(o *apiv1.Object) bool { return o.GetFields()["spec.parent.object"] != owner }), err
+	return got.GetObjects(), err
 }
 
 // PodOf returns one of an object's pods, if possible a ready one, and their number.

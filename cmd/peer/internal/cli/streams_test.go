@@ -229,7 +229,11 @@ func TestLogsOfADeployment(t *testing.T) {
 	var got *apiv1.LogsRequest
 	f := &fake{
 		get: func(r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
-			return &apiv1.GetResponse{Objects: []*apiv1.Object{pod("db-0", "deployment/db", "true"), pod("web-0", "deployment/web", "false"), pod("web-1", "deployment/web", "true")}}, nil
+			pods := []*apiv1.Object{pod("web-0", "deployment/web", "false"), pod("web-1", "deployment/web", "true")}
+			if r.GetParent() != "deployment/web" {
+				pods = append(pods, pod("db-0", "deployment/db", "true"))
+			}
+			return &apiv1.GetResponse{Objects: pods}, nil
 		},
 		logs: func(r *apiv1.LogsRequest, s *connect.ServerStream[apiv1.LogLine]) error {
 			got = r
