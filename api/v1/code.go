@@ -15,7 +15,7 @@ const (
 )
 
 // UsersCheck is the check in a HealthResponse by which a peer shows that it enforces the cluster's users. An upgrade to a
-// release without it fails its trial.
+// release without it fails its probation.
 const UsersCheck = "users"
 
 // RanksCheck is like [UsersCheck], for a cluster that has had a machine with the rank member.
