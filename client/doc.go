@@ -3,6 +3,4 @@
 //
 // A client shows the cluster as its peer sees it, and changes the cluster through that peer. It holds no state
 // and doesn't retry.
-//
-// forkinfo.go asks a peer whether a namespace is a fork.
 package client

@@ -21,6 +21,7 @@ import (
 	"starling.dev/starling/feature/containers/images"
 	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/feature/containers/probes"
 	"starling.dev/starling/feature/containers/sleep"
 	"starling.dev/starling/feature/logs/podlogs"
@@ -74,7 +75,7 @@ type Daemon struct {
 	syncStore  *volumes.SyncStore
 	vault      *vault.Follower
 	upgrader   *upgrade.Upgrader
-	pressure   *images.Monitor
+	pressure   *pressure.Monitor
 	prober     *probes.Prober
 	sleeper    *sleep.Sleeper
 	relays     *portrelay.Relays
@@ -195,7 +196,7 @@ func (d *Daemon) connect(context.Context) error {
 		Membership: d.mesh.Membership, Log: d.cfg.Logger,
 	}
 
-	d.pressure = images.NewMonitor(images.MonitorConfig{
+	d.pressure = pressure.NewMonitor(pressure.MonitorConfig{
 		Data: d.cfg.Data, Core: d.core, Runtime: d.runtime, Images: d.runtime.Images(),
 		Self: d.home.SelfKey, Pod: d.pods.ByID, Volumes: d.volumes.Dirs, Reclaim: d.logs.Expire, Log: d.cfg.Logger,
 	})

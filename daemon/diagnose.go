@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/daemon/network"
 	"starling.dev/starling/daemon/server"
 	"starling.dev/starling/feature/alerts"
-	"starling.dev/starling/feature/containers/images"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/feature/containers/sleep"
 	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/diagnose/facts"
@@ -26,7 +26,7 @@ import (
 // Examine reports problems on this machine that would keep a peer from working. It is used when no peer runs.
 func Examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
 	data := facts.DataDir{Path: DefaultData, Cloned: CheckClone(Config{})}
-	if room, err := images.RoomIn(filepath.Dir(DefaultData)); err == nil {
+	if room, err := pressure.RoomIn(filepath.Dir(DefaultData)); err == nil {
 		data.Lacks = room.Lacks(false)
 	}
 	return facts.Examine(ctx, data)

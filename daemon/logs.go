@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/placed"
-	"starling.dev/starling/feature/containers/images"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/feature/logs/podlogs"
 	"starling.dev/starling/feature/logs/shipping"
 	"starling.dev/starling/kinds/config"
@@ -26,7 +26,7 @@ func (d *Daemon) newLogStore() *podlogs.Store {
 		Credentials: d.credentials.Credentials, Key: key,
 		StateDir: filepath.Join(d.cfg.Data, "pods"), Describe: d.pods.Describe, Limit: podlogs.MachineLimit, Now: time.Now, Log: d.cfg.Logger,
 		Short: func() bool {
-			room, err := images.RoomIn(d.cfg.Data)
+			room, err := pressure.RoomIn(d.cfg.Data)
 			return err == nil && room.Lacks(true) != "" // before the disk counts as full
 		},
 	})

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/feature/containers/images"
 	"starling.dev/starling/feature/containers/imagestore"
 	"starling.dev/starling/feature/containers/kernel"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/internal/gcpace"
 	"starling.dev/starling/peer/sources"
 	"starling.dev/starling/peer/store"
@@ -62,7 +63,7 @@ func manageMemory(ctx context.Context) error {
 // containerTasks returns the tasks that start or end containers, or record their exits.
 func (d *Daemon) containerTasks() []Task {
 	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
-	limiter := images.NewLimiter(images.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
+	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
 
 	tasks := []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper, d.relays}
 	if !d.cfg.NoStallKill {

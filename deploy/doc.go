@@ -2,6 +2,4 @@
 // a peer, applies specs that name them by digest, and follows the rollout.
 //
 // Start with [Session.Build] and [Session.RollOut].
-//
-// preflight.go holds a client's checks before it sends a change set that asks for snapshots.
 package deploy

@@ -30,9 +30,9 @@ type Kind struct {
 	// their parents. Sharing tells people what to do instead. Both are optional.
 	Exclusive func(spec api.Fields) []string
 	Sharing   string
-	// Kin returns a key, or "". Specs with the same key should run on different machines. See [Kinship]. Optional.
+	// Kin returns a key, or "". Specs with the same key should run on different machines. See [Cluster.Kin]. Optional.
 	Kin func(spec api.Fields) string
-	// Unique returns a value of an object's status that no other object of any kind may have, or "". See [Holders]. Optional.
+	// Unique returns a value of an object's status that no other object of any kind may have, or "". See [Finder.Holding]. Optional.
 	Unique func(*Object) string
 	// Vet removes the outputs that a machine with the rank member may not write. If it returns false, the whole result is
 	// ignored. Optional.

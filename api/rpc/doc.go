@@ -1,4 +1,3 @@
-// Package rpc holds what all calls to a peer share: the time to connect, the message of an error, and the signs of an older release.
-//
-// It also converts keys, times and errors to the form of the wire API (api/v1).
+// Package rpc holds what all calls to a peer share: the time to connect, keys, times and errors in the form of the wire API, and the
+// signs of an older release.
 package rpc

@@ -1,6 +1,6 @@
-// Package machine reports the properties of this machine to its inventory step, and runs that step again when one changes.
+// Package machine has the tasks that concern this machine as a whole.
 //
-// shutdown.go takes a machine out of service before it goes down: it stops the pods in order, and sends the last copies of volumes.
-//
-// withdrawal.go takes a machine out of the cluster while it can't write to its disk, and brings it back afterwards.
+// [Facts] reports its properties to its inventory step, and [Watcher] runs that step again when one changes. [Floor] ends a peer whose
+// cluster is too old. [Shutdown] stops the pods in order before the machine goes down, and sends the last copies of volumes.
+// [Withdrawer] takes the machine out of the cluster while it can't write to its disk.
 package machine

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/feature/containers/images"
 	"starling.dev/starling/feature/containers/kernel"
 	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/peer/replica"
 )
@@ -41,7 +41,7 @@ type Facts struct {
 	// Exempt keeps the earlier defaults for what exists. It must succeed before the machine reports its feature level.
 	Exempt func(context.Context) error
 	// Faults returns the latest faults of the container runtime and the disks.
-	Faults         func() images.Faults
+	Faults         func() pressure.Faults
 	RuntimeVersion func(context.Context) (string, error)
 	Upgrade        func() host.Upgrade
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/containers/images"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
@@ -52,7 +52,7 @@ type Withdrawer struct {
 	Core        *peer.Driver
 	Transport   *gossip.Transport
 	Volumes     *volumes.Store
-	Faults      func() images.Faults
+	Faults      func() pressure.Faults
 	Log         *slog.Logger
 	// WhileUnsaved is started when the core can't write, and again after it has returned.
 	WhileUnsaved func(context.Context)
@@ -121,7 +121,7 @@ func (w *diskWatch) look(fault error, hasLeases bool, lacksRoom func() bool) str
 
 // lacksRoom reports whether the disk of the log is too full to return to the cluster.
 func (w *Withdrawer) lacksRoom() bool {
-	r, err := images.RoomIn(w.Data)
+	r, err := pressure.RoomIn(w.Data)
 	return err == nil && r.Lacks(false) != "" && (r.Free < ReturnRoom || (r.Inodes > 0 && r.FreeInodes == 0))
 }
 

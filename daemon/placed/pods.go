@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // Pods asks the core about the pods on this machine.
@@ -75,7 +75,7 @@ func (p *Pods) Describe(ctx context.Context, ids []string) (map[string]logs.Pod,
 	}
 
 	err := p.Core.Query(ctx, func(c *peer.Core) {
-		inFork := pastforks.Membership(c.Incarnations)
+		inFork := sources.ForkMembership(c.Incarnations)
 		for _, id := range ids {
 			if o, ok := c.ByID(id); ok {
 				described := logs.PodOf(o.Key, o.Fields)

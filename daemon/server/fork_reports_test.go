@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/daemon/server"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // withFork returns a machine with the project shop and its fork pr. The pod own of each is blocked.
@@ -44,7 +44,7 @@ func TestAlertsHearOfNoForkButOfALaterProjectWithItsName(t *testing.T) {
 	m.admin.write(deletion)
 	hears("after its end", false)
 	must(t, m.rig.Driver.Query(t.Context(), func(c *peer.Core) {
-		if fork.Is(c.Cluster(nil), "pr") || !pastforks.Membership(c.Incarnations)(api.Key{Kind: "Pod", Namespace: "pr", Name: "own"}) {
+		if fork.Is(c.Cluster(nil), "pr") || !sources.ForkMembership(c.Incarnations)(api.Key{Kind: "Pod", Namespace: "pr", Name: "own"}) {
 			t.Error("the fork should be gone, and its deleted pod should still count as a part of it")
 		}
 	}))

@@ -6,6 +6,5 @@
 //
 // Some rights depend on the cluster's state, such as the one to edit a privileged pod. [Privileges] checks these.
 //
-// The part in trail*.go writes the audit trail, and lists it for those who may read it. Package audit defines the records, which the
-// core needs too. Start reading at [Trail].
+// [Trail] writes the audit trail, and lists it for those who may read it. Package audit defines the records, which the core needs too.
 package auth

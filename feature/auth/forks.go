@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // mayUseForks returns an error if edits concern a fork, or the remains of one, and the caller may not reveal the secrets of its source.
@@ -22,7 +22,7 @@ func (c Caller) mayUseForks(core *peer.Core, edits []peer.Edit) *api.Error {
 
 		f, isFork := fork.Of(core.Cluster(nil), name)
 		if !isFork {
-			f, isFork = pastforks.Gone(core.Incarnations, e.Key)
+			f, isFork = sources.GoneFork(core.Incarnations, e.Key)
 		}
 		if !isFork {
 			continue

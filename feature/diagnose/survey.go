@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/identity"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // Survey is like [Inspector.Problems], for an alert. It has the rights of a viewer of a namespace, or with "" of the whole cluster.
@@ -25,7 +25,7 @@ func (n Inspector) Survey(ctx context.Context, namespace string) (survey explain
 	var began time.Time
 	input := func(c *peer.Core) explain.Input {
 		in := n.inputFor(viewer, c)
-		isForbidden, inFork := in.Hidden, pastforks.Membership(c.Incarnations)
+		isForbidden, inFork := in.Hidden, sources.ForkMembership(c.Incarnations)
 		in.Hidden = func(key api.Key) bool { return isForbidden(key) || inFork(key) }
 		in.Observed, began = markHearsay(in, c.Catalog(), n.Untrusted), in.Now
 		return in

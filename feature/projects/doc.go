@@ -1,4 +1,4 @@
-// Package projects treats the change sets of a namespace as its revisions. It does no I/O.
+// Package projects treats the change sets of a namespace as its revisions.
 //
 // [Revisions] lists them, [Outcomes] says how they have ended, and [Restore] returns to one. A deploy or an update is on trial until
 // its workloads have run for a minute. [Revision.Judge] gives the verdict, and [Revision.Fail] finds the way back. The [Follower] does

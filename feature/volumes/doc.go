@@ -4,7 +4,5 @@
 // pods' files are in fs/data there. If the volume has a size, fs is a file system in the file image. Package record
 // has the rules, and package mirror copies the files.
 //
-// Start with [Store].
-//
-// The part in backups*.go answers the API's questions about the backups of a volume, on the machine that opens their repository.
+// Start with [Store]. [Store.Send] sends a copy, and [SyncStore] adds synchronous volumes.
 package volumes

@@ -11,6 +11,11 @@ import (
 	"filippo.io/edwards25519"
 )
 
+// This file shows that a machine has the private half of its WireGuard key. Any machine could report the public half.
+//
+// WireGuard's keys are X25519 keys, which can't sign. But the same secret number gives a point on the equivalent Edwards curve, with
+// which it makes Ed25519 signatures, as in XEdDSA. A proof is that point and the signature of the machine's prefix, in base64.
+
 // statement returns the signed text. A machine's identity determines its prefix.
 func statement(owner netip.Prefix) []byte {
 	return []byte("starling: the WireGuard key of " + owner.String())

@@ -19,11 +19,4 @@
 //	agenda      holds the times and events of the next evaluations
 //
 // Start with [Engine.Settle]. [Queries] has the questions that others ask about objects.
-//
-// note_codec.go encodes the entries of a checkpoint for objects at rest.
-//
-// stoporder.go orders the pods that one operation stops: a stop, a deletion, a drain or a shutdown.
-//
-// A pod ends after the pods that require it, unless the requirement is part of a cycle. An agent is a pod of a perMachine deployment
-// that requires nothing. It ends after the other pods of its machine. No pod waits for an agent, so agents close no cycle.
 package engine

@@ -1,181 +1,113 @@
 package engine
 
 import (
+	"encoding/binary"
+	"errors"
 	"maps"
 	"slices"
-	"time"
 
-	"starling.dev/starling/crdt"
-	"starling.dev/starling/kinds/volume"
-	"starling.dev/starling/peer/replica"
-	"starling.dev/starling/peer/turn"
+	"starling.dev/starling/lifecycle"
 )
 
-// loader makes the engine know the objects of a checkpoint by their notes, until it evaluates them.
-type loader struct {
-	turn       *turn.Turn
-	replica    *replica.Replica
-	catalog    *catalog
-	table      *table
-	router     *router
-	propagator *propagator
-
-	// noted holds the notes of the checkpoint until begin.
-	noted []noted
-	// unseen lists the objects of which only notes are believed, sorted by key. Some of them may have
-	// been evaluated since.
-	unseen []*tracked
-}
-
-// noteOf returns the engine's current facts about an object, without decoding it.
-func (e *loader) noteOf(t *tracked) Note {
-	_, moved := e.router.moved[t.ref]
-	return Note{Life: t.life, Gone: t.gone, Moved: moved || e.indexed(t), Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
-}
-
-// indexed reports whether others may look for an object in an index that a note can't restore.
-func (e *loader) indexed(t *tracked) bool {
-	if t.unique != "" {
-		return true
-	}
-	if t.mayNeed == "" || len(t.needs) > 1 {
-		return t.needs != nil
-	}
-	return e.table.objects[crdt.Ref(volume.Key(t.ref.Namespace, t.mayNeed))] != nil
-}
-
-// facts computes the correct note of an object from its folded state.
-func (e *loader) facts(t *tracked) Note {
-	n := Note{Gone: t.gone}
-	o, ok := e.replica.State().Object(t.ref)
-	if !ok {
-		return n
-	}
-	n.Life, n.Moved = lifeOf(o), e.router.routed(t) != [4]string{} || e.indexed(t)
-	n.Placed, n.Reserved = e.table.placement(t)
-	n.Parent = t.snap().Fields.String(FieldParent)
-	return n
-}
-
-// Notes returns a function that encodes each object's note for a checkpoint.
-func (e *Engine) Notes() func(crdt.Ref) string {
-	recent := e.replica.Recent()
-	return func(ref crdt.Ref) string {
-		t := e.table.objects[ref]
-		if t == nil {
-			return ""
-		}
-		n := e.loader.noteOf(t)
-		n.Recent = recent[ref]
-		return n.Encode()
-	}
-}
-
-// noted is an object from a checkpoint, with its note.
-type noted struct {
-	ref crdt.Ref
-	Note
-}
-
-// noteRead decodes an object's note from a checkpoint, and reports whether some of the object's
-// results are among the latest.
-func (e *loader) noteRead(ref crdt.Ref, text string) (recent bool, err error) {
-	n, err := DecodeNote(text)
-	e.noted = append(e.noted, noted{ref, n})
-	return n.Recent, err
-}
-
-// begin learns of all objects at the start, either by evaluating them or by believing the notes of
-// the checkpoint. Changed are those that the notes don't cover; resumed is false if no note counts.
-func (e *loader) begin(changed map[crdt.Ref]bool, resumed bool) {
-	list := e.noted
-	if e.noted = nil; !resumed {
-		list = nil
-	}
-	if len(e.table.objects) == 0 {
-		e.table.objects = make(map[crdt.Ref]*tracked, len(list)+len(changed))
-	}
-	for i := range list {
-		if n := &list[i]; !e.believable(n) {
-			changed[n.ref] = true
-		}
-	}
-	for _, ref := range slices.SortedFunc(maps.Keys(changed), compareRefs) {
-		e.propagator.Changed(ref)
-	}
-	for i := range list {
-		if n := &list[i]; !changed[n.ref] {
-			e.believe(n)
-		}
-	}
-}
-
-// believable reports whether the start can rely on the note and evaluate the object later.
-func (e *loader) believable(n *noted) bool {
-	kind, builtIn := e.catalog.builtin[n.ref.Kind]
-	return builtIn && kind.Reserve != nil && !n.Moved && n.Life != 0
-}
-
-// believe adopts a note. Objects that run here, or nowhere, are evaluated first; all others later.
-func (e *loader) believe(n *noted) {
-	t := e.table.track(n.ref)
-	t.life, t.gone, t.unseen = n.Life, n.Gone, true
-	t.placed, t.reserved, t.parent = e.table.names.One(n.Placed), n.Reserved, e.table.names.One(n.Parent)
-	e.table.children.add(t.parent, t)
-	e.table.placed.add(t.placed, t)
-	e.table.usage[t.placed] = e.table.usage[t.placed].Add(n.Reserved)
-	if !t.gone && (t.placed == "" || t.placed == e.turn.Self.Name) {
-		e.table.mark(n.ref)
-		return
-	}
-	e.unseen = append(e.unseen, t)
+// Note holds the facts about an object at rest that decisions on other objects need: its machine
+// and reservation there, its parent, and whether it is gone. A checkpoint stores it with the
+// object, so that a start need not decode every object before it answers. The engine believes a
+// note only until it first evaluates the object.
+type Note struct {
+	Life     uint64 // 0 if the object does not exist; then nothing else is set
+	Gone     bool
+	Moved    bool // it may need its own route or a volume, or has a unique value
+	Recent   bool // some of its results are among the latest
+	Placed   string
+	Reserved lifecycle.Reservation
+	Parent   string
 }
 
 const (
-	// lookedAtOnce is the number of unseen objects that are marked at once when the engine is idle.
-	lookedAtOnce = 64
-	// lookPause is the pause after that, which leaves time for other work.
-	lookPause = time.Millisecond
+	gone = 1 << iota
+	moved
+	recent
 )
 
-// look marks the next objects that were not evaluated since the start.
-func (e *loader) look() {
-	for n := 0; n < lookedAtOnce && len(e.unseen) > 0; {
-		t := e.unseen[0]
-		if e.unseen = e.unseen[1:]; t.unseen && !t.marked {
-			e.table.mark(t.ref)
-			n++
+// Encode returns the note as a checkpoint stores it.
+func (n *Note) Encode() string {
+	flags := byte(0)
+	for i, set := range []bool{n.Gone, n.Moved, n.Recent} {
+		if set {
+			flags |= 1 << i
 		}
 	}
-	if len(e.unseen) == 0 {
-		e.unseen = nil
+	b := append(make([]byte, 0, 64), flags)
+	b = binary.BigEndian.AppendUint64(b, n.Life)
+	b = binary.AppendVarint(b, n.Reserved.CPU)
+	b = binary.AppendVarint(b, n.Reserved.Memory)
+	b = binary.AppendUvarint(b, uint64(len(n.Reserved.Ports)))
+	for _, port := range slices.Sorted(maps.Keys(n.Reserved.Ports)) {
+		b = binary.AppendUvarint(b, uint64(port))
+		b = binary.AppendVarint(b, int64(n.Reserved.Ports[port]))
 	}
+	b = binary.AppendUvarint(b, uint64(len(n.Placed)))
+	b = append(b, n.Placed...)
+	return string(append(b, n.Parent...))
 }
 
-// nextLook returns the time of the next look, zero if no object is unseen.
-func (e *loader) nextLook() time.Time {
-	if len(e.unseen) == 0 {
-		return time.Time{}
+var errDamaged = errors.New("what the checkpoint says of an object can't be read")
+
+// DecodeNote reads an encoded note. The empty string says that nothing is known.
+func DecodeNote(s string) (n Note, err error) {
+	if s == "" {
+		return n, nil // nothing is known
 	}
-	return e.turn.Now.Add(lookPause)
+	b := []byte(s)
+	if len(b) < 9 {
+		return n, errDamaged
+	}
+	n.Gone, n.Moved, n.Recent = b[0]&gone != 0, b[0]&moved != 0, b[0]&recent != 0
+	n.Life = binary.BigEndian.Uint64(b[1:])
+	r := reader{rest: b[9:]}
+	n.Reserved.CPU, n.Reserved.Memory = r.varint(), r.varint()
+	for range r.uvarint(1 << 16) {
+		if n.Reserved.Ports == nil {
+			n.Reserved.Ports = map[uint16]int{}
+		}
+		port := uint16(r.uvarint(1<<16 - 1))
+		n.Reserved.Ports[port] = int(r.varint())
+	}
+	placed := r.uvarint(uint64(len(r.rest)))
+	if r.bad || placed > uint64(len(r.rest)) {
+		return n, errDamaged
+	}
+	n.Placed, n.Parent = string(r.rest[:placed]), string(r.rest[placed:])
+	return n, nil
 }
 
-// seen checks an object's note when the object is first evaluated.
-func (e *loader) seen(t *tracked) {
-	if !t.unseen {
-		return
-	}
-	t.unseen = false
-	e.propagator.indexNeeds(t)
-	e.propagator.indexKin(t)
-	e.propagator.indexTerms(t)
-	e.propagator.indexVacating(t)
-	said, is := e.noteOf(t), e.facts(t)
-	if !is.Equal(&said) {
-		t.warm = nil // makes refresh account for the object again
-		e.propagator.Changed(t.ref)
-	}
+type reader struct {
+	rest []byte
+	bad  bool
 }
 
-// maxNames bounds the number of shared names of machines and parents.
-const maxNames = 1 << 16
+func (r *reader) uvarint(limit uint64) uint64 {
+	v, n := binary.Uvarint(r.rest)
+	if n <= 0 || v > limit {
+		r.rest, r.bad = nil, true
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+func (r *reader) varint() int64 {
+	v, n := binary.Varint(r.rest)
+	if n <= 0 {
+		r.rest, r.bad = nil, true
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+// Equal reports whether two notes state the same facts, apart from Recent.
+func (n *Note) Equal(o *Note) bool {
+	return n.Life == o.Life && n.Gone == o.Gone && n.Moved == o.Moved && n.Placed == o.Placed &&
+		n.Reserved.Equal(o.Reserved) && n.Parent == o.Parent
+}

@@ -9,6 +9,11 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
+// This file orders the pods that one operation stops: a stop, a deletion, a drain or a shutdown.
+//
+// A pod ends after the pods that require it, unless the requirement is part of a cycle. An agent is a pod of a perMachine deployment
+// that requires nothing. It ends after the other pods of its machine. No pod waits for an agent, so agents close no cycle.
+
 // stopOrder is the order of the pods of one operation.
 type stopOrder struct {
 	workloads []*workload

@@ -4,7 +4,9 @@
 // [Register] depends on nothing but these objects. So all peers that know the same ones get the same
 // kinds, and reject the same invalid definitions. Start with [Register].
 //
-// The part in rules*.go checks objects of custom kinds against the rules of their Kind object. A rule is a CEL expression
+// # Rules
+//
+// The objects of a custom kind are checked against the rules of their Kind object. A rule is a CEL expression
 // (https://cel.dev) that is true for a valid object.
 //
 // All peers reach the same verdict. The environment depends only on the cluster's level and holds

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Read runs do on the core, between two turns of its loop. Its error has passed through wire.Error.
+// Read runs do on the core, between two turns of its loop. Its error has passed through rpc.Error.
 type Read func(ctx context.Context, do func(*peer.Core) *api.Error) error
 
 // View describes whose view an answer is, and which machines are silent in it.

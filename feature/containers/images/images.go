@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/internal/syncs"
 )
 
@@ -39,7 +40,7 @@ func NewCollector(cfg CollectorConfig) *Collector { return &Collector{cfg} }
 func (c *Collector) Run(ctx context.Context) error {
 	for syncs.After(ctx, imageRound) {
 		after := imageHold
-		if r, err := ImageRoom(ctx, c.cfg.Store); err == nil && float64(r.Free) < scarce*float64(r.Size) {
+		if r, err := pressure.ImageRoom(ctx, c.cfg.Store); err == nil && float64(r.Free) < scarce*float64(r.Size) {
 			after = 0
 		}
 		gone, err := c.cfg.Store.Collect(ctx, c.cfg.Needed, after)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/internal/syncs"
 )
 
@@ -31,7 +32,7 @@ type StandbyStore interface {
 	// Arriving returns the images that are being downloaded.
 	Arriving() []string
 	// Room returns the room on their disk.
-	Room(ctx context.Context) (Room, error)
+	Room(ctx context.Context) (pressure.Room, error)
 	// Evict removes all unneeded images. Those with some digests are needed only if a pod here uses them, or a spec names them.
 	// The images in keep stay. It also removes the parts of all downloads that have stopped.
 	Evict(ctx context.Context, digests, keep []string) error
@@ -108,7 +109,7 @@ func (s *Standby) fetch(ctx context.Context, ref string, known []string) {
 }
 
 // download fetches an image for as long as nothing is in the way. It returns the last room that it has seen.
-func (s *Standby) download(ctx context.Context, ref string, room Room) Room {
+func (s *Standby) download(ctx context.Context, ref string, room pressure.Room) pressure.Room {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1) // for the only result
@@ -139,7 +140,7 @@ func (s *Standby) download(ctx context.Context, ref string, room Room) Room {
 }
 
 // drop removes an image whose fetch has reduced the room from before to least, and backs off.
-func (s *Standby) drop(ctx context.Context, ref string, known []string, before, least Room) {
+func (s *Standby) drop(ctx context.Context, ref string, known []string, before, least pressure.Room) {
 	s.cfg.Log.Warn("the disk has no room for an image for a failover", "image", ref)
 	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == ref })
 	err := s.cfg.Store.Evict(ctx, digestsOf([]string{ref}), others)
@@ -183,14 +184,14 @@ func (s *Standby) isOtherArriving(ref string) bool {
 
 // allowsFetch reports whether a disk has three times the room that a machine needs to take pods, and twice an image's usage on top.
 // So a fetch stops well before the disk is short, and never causes the eviction of other images.
-func allowsFetch(room Room, image usage) bool {
+func allowsFetch(room pressure.Room, image usage) bool {
 	room.Free = minus(room.Free, 2*image.bytes) * 2 / 3
 	room.FreeInodes = minus(room.FreeInodes, 2*image.inodes) * 2 / 3
 	return !isShort(room)
 }
 
 // isShort reports whether a disk has less than twice the room that a machine needs to take pods.
-func isShort(room Room) bool { return room.Lacks(true) != "" }
+func isShort(room pressure.Room) bool { return room.Lacks(true) != "" }
 
 // relieve evicts some images if the disk is short.
 func (s *Standby) relieve(ctx context.Context, refs []string) {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"starling.dev/starling/feature/containers/pressure"
 	"starling.dev/starling/internal/syncs"
 )
 
@@ -80,8 +81,8 @@ func (m *standbyMachine) Arriving() (refs []string) {
 	return refs
 }
 
-func (m *standbyMachine) Room(context.Context) (room Room, _ error) {
-	m.locked(func() { room = Room{Size: 100 * gib, Free: m.free - m.huge - uint64(len(m.held))*3*gib} })
+func (m *standbyMachine) Room(context.Context) (room pressure.Room, _ error) {
+	m.locked(func() { room = pressure.Room{Size: 100 * gib, Free: m.free - m.huge - uint64(len(m.held))*3*gib} })
 	return room, nil
 }
 

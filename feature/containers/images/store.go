@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"starling.dev/starling/feature/containers/imagestore"
+	"starling.dev/starling/feature/containers/pressure"
 )
 
 // Store implements [StandbyStore] with containerd.
@@ -23,8 +24,8 @@ func (s Store) Fetch(ctx context.Context, ref string) error {
 func (s Store) Arriving() []string { return imagestore.Arriving(s.Images) }
 
 // Room implements [StandbyStore].
-func (s Store) Room(ctx context.Context) (Room, error) {
-	return ImageRoom(ctx, s.Images)
+func (s Store) Room(ctx context.Context) (pressure.Room, error) {
+	return pressure.ImageRoom(ctx, s.Images)
 }
 
 // Evict implements [StandbyStore].

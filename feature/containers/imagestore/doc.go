@@ -4,6 +4,4 @@
 // Each machine is a registry that speaks the OCI distribution protocol. People push and pull through
 // [Store.Registry], and machines get layers from each other through [Store.ForMembers]. No member is trusted with
 // content: each part is checked against its digest.
-//
-// fault.go turns errors of containerd into errors of steps.
 package imagestore

@@ -58,12 +58,10 @@
 // Versions from 1.6 on are supported. The transfer, sandbox and mount services are not
 // used, because 1.6 lacks them.
 //
-// The part in confine*.go applies a container's isolation to its OCI spec.
+// # Isolation
 //
 // confine.go sets capabilities, namespaces, devices, limits and the seccomp filter. confine_apparmor.go decides which containers get
 // the AppArmor profile; the caller loads it.
-//
-// declared.go reads the settings of a container's image, other than its program.
 //
 // subpath.go gives a part of a volume a path that no container can redirect.
 //

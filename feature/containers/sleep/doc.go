@@ -9,9 +9,10 @@
 //
 // Start reading at cycle.go. docs/adr/0372-idle-pods.md has the reasons.
 //
-// The part in gate*.go holds the new TCP connections of a pod while its programs don't run.
+// # The gate
 //
-// A gate is one nftables table, "inet starling-sleep", in the pod's own network namespace:
+// A [Gate] holds the new TCP connections of a pod while its programs don't run. It is one nftables table, "inet starling-sleep", in the
+// pod's own network namespace:
 //
 //	set held      the ports whose connections wait
 //	chain input   counts each SYN from outside; logs and drops those to a held port
@@ -21,6 +22,4 @@
 // pod's link again. The program then accepts the client's own connection: nothing stands between the two.
 //
 // The table outlives the peer. A SYN that no peer has kept is not lost, since its client repeats it.
-//
-// Start reading at gate.go.
 package sleep

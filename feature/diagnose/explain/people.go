@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // This file explains the actions of people: stops, deletions, removals and concurrent edits.
@@ -140,7 +140,7 @@ func (e *Explainer) Missing(key api.Key) (finding.Finding, bool) {
 	}
 
 	f, known := e.deleted(key)
-	if gone, was := pastforks.Gone(e.core.Incarnations, key); known && was {
+	if gone, was := sources.GoneFork(e.core.Incarnations, key); known && was {
 		f.Sentence += fmt.Sprintf("; %s was a fork of %s, and is gone", gone.Name, gone.Source)
 		f.Remedy = finding.Run("%s makes a new one.", "peer fork "+gone.Source+" "+gone.Name)
 		return f, true

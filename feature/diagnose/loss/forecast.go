@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // Fate is the outcome for one object.
@@ -104,7 +104,7 @@ func Predict(c *peer.Core, lost []string, facts Facts) Forecast {
 	p.shares()
 	p.addresses()
 	p.links()
-	f.Statements = foldForks(p.withoutMoot(), pastforks.Membership(c.Incarnations))
+	f.Statements = foldForks(p.withoutMoot(), sources.ForkMembership(c.Incarnations))
 	slices.SortStableFunc(f.Statements, func(a, b Statement) int { return a.Object.Compare(b.Object) })
 	return f
 }

@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/audit"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // lift makes a fork an ordinary project. Its specs regain nothing before their next apply. A deleted fork gets an empty Namespace,
@@ -29,7 +29,7 @@ func (f Forker) lift(ctx context.Context, req *apiv1.ForkRequest) (out *apiv1.Fo
 
 		if live, exists := fork.Of(c.Cluster(nil), req.GetName()); exists {
 			settings, set.Edits, set.OldEnd = live, lifted(c, live), live.Ends
-		} else if gone, was := pastforks.Gone(c.Incarnations, fork.Key(req.GetName())); was {
+		} else if gone, was := sources.GoneFork(c.Incarnations, fork.Key(req.GetName())); was {
 			settings, set.Edits = gone, []peer.Edit{{Kind: peer.EditApply, Key: fork.Key(gone.Name), MustNotExist: true}}
 		} else {
 			return api.Errorf(api.NotFound, "%s is no fork; `peer apps` shows the forks", req.GetName())

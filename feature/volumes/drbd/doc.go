@@ -5,10 +5,8 @@
 //
 // Start with [Device].
 //
-// The part in syncports*.go guards the TCP ports of synchronous volumes with an nftables table.
+// [PortTable] guards the TCP ports of synchronous volumes with an nftables table.
 //
 // DRBD encrypts nothing, so its packets may use only the tunnel. Only the kernel of a partner may connect: a manager with which this
 // machine shares a volume. The table exists only once a device has had a partner, and stays while the peer restarts.
-//
-// Start with [PortTable].
 package drbd

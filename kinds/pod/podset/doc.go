@@ -1,2 +1,2 @@
-// Package podset has the parts that all kinds share whose objects consist of pods.
+// Package podset has what the kinds share that consist of pods.
 package podset

@@ -1,5 +1,5 @@
 // Package command holds the [Parts] that all commands share: a connection with the global flags, a resolver of keys, and a
 // completer. It also checks flags and arguments.
 //
-// The part in workloads*.go implements the commands that run a job and that spread pods.
+// [Workloads] runs a job, restarts pods and spreads them, for the commands that need that.
 package command

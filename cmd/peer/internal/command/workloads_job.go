@@ -17,7 +17,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 )
 
-// Workloads is a person at a peer. All fields are required.
+// Workloads runs jobs, and restarts and spreads pods, through one peer.
 type Workloads struct {
 	Peer   *client.Client
 	Author string

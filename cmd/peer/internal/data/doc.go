@@ -1,2 +1,3 @@
-// Package data has the commands image, secret and volume.
+// Package data has the command lines of image, secret and volume. Packages secrets and volumes have the operations behind the last two,
+// which other commands share.
 package data

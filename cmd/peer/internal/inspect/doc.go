@@ -1,2 +1,2 @@
-// Package inspect has the commands that only look: get, status, why, top, history, events, analyze, metrics, explain, verify and debug.
+// Package inspect has the commands that only look, such as get, apps, status, why, top and history.
 package inspect

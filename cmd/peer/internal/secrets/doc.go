@@ -1,2 +1,2 @@
-// Package secrets carries out a person's commands about the values of a secret.
+// Package secrets sets, removes and reveals the values of secrets, for the commands and the dashboard.
 package secrets

@@ -1,2 +1,2 @@
-// Package volumes implements the commands of `peer volume`.
+// Package volumes has the operations on volumes that the commands share.
 package volumes

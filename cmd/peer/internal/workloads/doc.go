@@ -1,2 +1,3 @@
-// Package workloads has the commands that steer pods, deployments and jobs: run, restart, switch, roll, scale, wait and job.
+// Package workloads has the commands that steer pods, deployments, jobs and projects, such as run, restart, stop, roll, scale and
+// maintenance.
 package workloads

@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/peer/pastforks"
+	"starling.dev/starling/peer/sources"
 )
 
 // Result is a change set that may be written.
@@ -157,7 +157,7 @@ func checkNotGone(c *peer.Core, e peer.Edit) *api.Error {
 	if e.Kind != peer.EditApply {
 		return nil
 	}
-	f, isGone := pastforks.Gone(c.Incarnations, e.Key)
+	f, isGone := sources.GoneFork(c.Incarnations, e.Key)
 	if !isGone {
 		return nil
 	}

@@ -1,5 +1,4 @@
-// Package pastforks tells from the log which objects belong to a fork, also to one that was deleted.
-package pastforks
+package sources
 
 import (
 	"slices"
@@ -9,12 +8,12 @@ import (
 	"starling.dev/starling/kinds/project/fork"
 )
 
-// History returns all incarnations of a name, also the deleted ones, in the order in which they began.
-type History func(api.Key) []*crdt.Object
+// Incarnations returns all incarnations of a name, also the deleted ones, in the order in which they began.
+type Incarnations func(api.Key) []*crdt.Object
 
-// Membership returns a function that reports whether an object is part of a fork, or the remains of a deleted one. The objects of a
+// ForkMembership returns a function that reports whether an object is part of a fork, or the remains of a deleted one. The objects of a
 // later project with that name are not. The function caches the Namespaces, so it is for one look at the cluster.
-func Membership(history History) func(api.Key) bool {
+func ForkMembership(history Incarnations) func(api.Key) bool {
 	ends := map[string]uint64{}
 	return func(key api.Key) bool {
 		name := projectOf(key)
@@ -70,8 +69,8 @@ func projectOf(key api.Key) string {
 	return key.Namespace
 }
 
-// Gone returns the deleted fork that a key would belong to, if no Namespace has had its name since.
-func Gone(history History, key api.Key) (fork.Fork, bool) {
+// GoneFork returns the deleted fork that a key would belong to, if no Namespace has had its name since.
+func GoneFork(history Incarnations, key api.Key) (fork.Fork, bool) {
 	name := projectOf(key)
 	all := history(fork.Key(name))
 	if len(all) == 0 || slices.ContainsFunc(all, (*crdt.Object).HoldsName) {

@@ -1,4 +1,4 @@
-package images
+package pressure
 
 import (
 	"cmp"
@@ -82,8 +82,8 @@ func (r Room) part(f oci.Files) float64 {
 // Faults describes what keeps a machine from running more containers. An empty field means no fault.
 type Faults struct{ Runtime, Disk string }
 
-// MonitoredRuntime is the part of the container runtime that a [Monitor] uses.
-type MonitoredRuntime interface {
+// Runtime is the part of the container runtime that a [Monitor] uses.
+type Runtime interface {
 	Version(ctx context.Context) (string, error)
 	Layers(ctx context.Context) ([]oci.Layer, error)
 	Condemn(ctx context.Context, podID, container string) error
@@ -94,7 +94,7 @@ type MonitorConfig struct {
 	// Data is the peer's data directory.
 	Data    string
 	Core    *peer.Driver
-	Runtime MonitoredRuntime
+	Runtime Runtime
 	Images  *imagestore.Store
 	// Self returns the key of this machine.
 	Self func() api.Key
