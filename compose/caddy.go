@@ -38,6 +38,9 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		s.labelHost(proxy.CaddyHost(address))
 		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, to))
 	}
+	if m != nil && proxy.IsCut(labels[site]) {
+		s.cutHost = s.path + ".labels." + site
+	}
 	if options.problem != "" {
 		s.omit("labels."+site, "no site serves these hosts: %s", options.problem)
 	}

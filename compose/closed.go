@@ -52,7 +52,6 @@ func (c closedPath) closeRoute() {
 
 	fields[at+".to"] = cmp.Or(fields[at+".to"], fields[site.Routes(fields)[0].At+".to"])
 	fields[at+".path"], fields[at+".allow"] = api.Str(c.path.Text), api.List(denyAll)
-	fields[at+".noTimeout"] = "true" // see hasConvertedRoute
 	if at == routeForAll {
 		delete(fields, "spec.to")
 	}

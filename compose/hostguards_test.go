@@ -70,7 +70,6 @@ func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
 		"no guard":          {ruleLabel, adminRouter + "zip"},
 		"another path":      {docs, adminRouter + "lan"},
 		"the same guards":   {guardedRouter + "'lan,login'", adminRouter + "'login,zip,lan'"},
-		"the same labels":   {adminRouter + "lan", adminRouter + "lan"},
 		"the guard's first": {adminRouter + "lan", ruleLabel + ", traefik.http.routers.a.middlewares: zip"},
 	} {
 		h := homelab{objects: map[api.Key]api.Fields{}}
@@ -80,6 +79,16 @@ func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		leavesOut(t, p, "a host belongs to one project")
+	}
+}
+
+func TestTwoProjectsCannotClaimOnePath(t *testing.T) {
+	for _, labels := range []string{ruleLabel, adminRouter + "lan"} {
+		h := homelab{objects: map[api.Key]api.Fields{}}
+		h.applyLabels(t, "production", labels)
+		if _, err := h.applyLabels(t, "staging", labels); err == nil || !strings.Contains(err.Error(), "a host belongs to one project") {
+			t.Errorf("%s: got %v, want a refusal", labels, err)
+		}
 	}
 }
 

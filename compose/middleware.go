@@ -63,11 +63,11 @@ func (o *routeOptions) check(ok bool, format string, args ...any) {
 	}
 }
 
-// validate records a problem if a site would refuse the host, or the route's rate limit, CORS or redirects. A mistake in another setting,
-// such as a guard, fails the apply.
-func (o *routeOptions) validate(host string) {
+// validate records a problem if a site would refuse the route's rate limit, CORS or redirects. A mistake in another setting,
+// such as a host or a guard, fails the apply.
+func (o *routeOptions) validate() {
 	const at = "spec.routes.any."
-	site := api.Fields{"spec.hosts": api.List(host), at + "path": api.Str("/any"), at + "to": api.Str("any:80")}
+	site := api.Fields{"spec.hosts": api.List("any.test"), at + "path": api.Str("/any"), at + "to": api.Str("any:80")}
 	for path, value := range o.fields {
 		if api.Below(path, "rateLimit") || (api.Below(path, "cors") && o.fields.Has("cors.origins")) {
 			site["spec."+path] = value

@@ -78,6 +78,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
+	if err := p.refuseCutHost(gone); err != nil {
+		return nil, err
+	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(lines, " "))}
 	if len(gone) > 0 {
 		p.Objects[own][inventoryDeleted] = api.Str(fmt.Sprint(gone))
@@ -168,14 +171,15 @@ func (p *Project) noteStaying(key api.Key) {
 	}
 }
 
-// hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without
-// a guard for the whole site. Otherwise a person may have replaced it.
+// hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: closed or without a time limit,
+// and without a guard for the whole site. Otherwise a person may have replaced it.
 func hasConvertedRoute(f api.Fields, services []string) bool {
 	if len(services) == 0 || hasOwnGuard(f) {
 		return false
 	}
 	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
-		return f.Bool(r.At+".noTimeout") && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
+		isClosed := slices.Equal(f.Strings(r.At+".allow"), []string{denyAll})
+		return (isClosed || f.Bool(r.At+".noTimeout")) && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
 	})
 }
 

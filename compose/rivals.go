@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,7 +13,8 @@ import (
 	"starling.dev/starling/kinds/site"
 )
 
-// Labels never take a host from a Site that a person has written, nor from another project. Their site is left out instead.
+// Labels never take a host from a Site that a person has written, nor from another project. Their site is left out, or the
+// apply fails; see yieldTo.
 
 // servedHost is a host that the labels of a service give a site.
 type servedHost struct{ service, host string }
@@ -42,7 +44,11 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 			if rival.Name == "" {
 				continue
 			}
-			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels: %s, and apply again", s.service, s.lostTo(rival, p.Namespace)))
+			why, err := p.yieldTo(s, rival, sites[rival])
+			if err != nil {
+				return nil, fmt.Errorf("services.%s.labels: %w", s.service, err)
+			}
+			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels: %s, and apply again", s.service, why))
 		}
 
 		delete(p.Objects, key)
@@ -60,7 +66,7 @@ func (p *Project) rivalOf(ctx context.Context, c Cluster, s servedHost, sites ma
 		if key == siteKey(p.Namespace, s.host) || (slices.Contains(f.Strings("spec.hosts"), s.host) && !site.IsInternal(f)) {
 			return key, nil
 		}
-		if site.IsInternal(f) || !s.isCaughtBy(f, key.Namespace == p.Namespace) {
+		if site.IsInternal(f) || key.Namespace != p.Namespace || !p.isCaughtBy(s, f) {
 			continue
 		}
 
@@ -72,26 +78,51 @@ func (p *Project) rivalOf(ctx context.Context, c Cluster, s servedHost, sites ma
 	return api.Key{}, nil
 }
 
-// isCaughtBy reports whether a site gets the host's requests without naming it. That of another project counts only if it has a guard,
-// which a site for the host would bypass.
-func (s servedHost) isCaughtBy(f api.Fields, sameProject bool) bool {
-	hosts := f.Strings("spec.hosts")
-	if len(hosts) == 0 { // it gets any other host
-		return sameProject && slices.Contains(servicesOf(f), nameOf(s.service))
-	}
-
+// isCaughtBy reports whether a site of the project sends the host's requests to the same service without naming the host. An open
+// site doesn't count beside labels with a guard.
+func (p *Project) isCaughtBy(s servedHost, f api.Fields) bool {
 	_, domain, _ := strings.Cut(s.host, ".")
-	guards := hasOwnGuard(f) || slices.ContainsFunc(site.Routes(f), func(r site.Route) bool { return hasGuard(f, r.At) })
-	return slices.Contains(hosts, "*."+domain) && (sameProject || guards)
+	hosts := f.Strings("spec.hosts")
+	getsHost := len(hosts) == 0 || slices.Contains(hosts, "*."+domain)
+	isWeaker := !hasAnyGuard(f) && hasAnyGuard(p.Objects[siteKey(p.Namespace, s.host)])
+	return getsHost && !isWeaker && slices.Contains(servicesOf(f), nameOf(s.service))
 }
 
-// lostTo says why a rival keeps the host from a project, and what to do.
-func (s servedHost) lostTo(rival api.Key, namespace string) string {
-	if rival.Namespace != namespace {
-		return fmt.Sprintf("%s serves %s, and a host belongs to one project; put both services into one, or give each its own host",
+func hasAnyGuard(f api.Fields) bool {
+	return hasOwnGuard(f) || slices.ContainsFunc(site.Routes(f), func(r site.Route) bool { return hasGuard(f, r.At) })
+}
+
+// yieldTo returns why the labels leave a host to a rival with some fields, and what to do. It fails if the rival can't stand in for them.
+func (p *Project) yieldTo(s servedHost, rival api.Key, f api.Fields) (why string, err error) {
+	own := p.Objects[siteKey(p.Namespace, s.host)]
+	if rival.Namespace != p.Namespace {
+		why = fmt.Sprintf("%s serves %s, and a host belongs to one project; put both services into one, or give each its own host",
 			rival, s.host)
+		if !p.dividesHost(own, f) {
+			return "", errors.New(why)
+		}
+		return why, nil // trackGuards decides whether that loses a guard
 	}
-	return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", rival, s.host)
+
+	for _, r := range site.Routes(own) {
+		guard := hostGuard{host: s.host, path: r.Path, settings: guardSettings(p.Namespace, own, r.At)}
+		if guard.settings != nil && !hasOwnGuard(f) && guard.isLostIn(p.Namespace, f) {
+			return "", fmt.Errorf("they guard %s%s, which %s serves without that guard; give that Site the guard, delete it, or remove them",
+				s.host, r.Path, rival)
+		}
+	}
+	return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", rival, s.host), nil
+}
+
+// dividesHost reports whether the project's site and another have different paths of their host, behind a proxy that they share.
+func (p *Project) dividesHost(own, other api.Fields) bool {
+	paths := guardedPaths(other)
+	isTaken := func(r site.Route) bool {
+		_, taken := paths[r.Path]
+		return taken
+	}
+	sharesProxy := value(p.proxyProject) != "" && value(p.proxyProject) != noProxy
+	return sharesProxy && !slices.ContainsFunc(site.Routes(own), isTaken)
 }
 
 // isConverted reports whether a deployed site comes from the labels of its project.

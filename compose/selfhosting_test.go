@@ -99,51 +99,9 @@ func (l byKind) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse,
 	return all, nil
 }
 
-func TestAHostThatIsTakenFailsNoApply(t *testing.T) {
-	for want, c := range map[string]Cluster{
-		"site/p/own exists already": byKind{{Kind: "Site", Namespace: "p", Name: "own"}: {"spec.hosts": `["a.test"]`}},
-	} {
-		p := converts(t, behind("ratelimit.average=5"), nil)
-		if _, err := p.Track(t.Context(), c, false); err != nil || p.Objects[siteKey("p", "a.test")] != nil {
-			t.Errorf("got %v, %v", p.Keys(), err)
-		}
-		leavesOut(t, p, want)
-	}
-}
-
 // withSite returns a cluster in which the project has applied the site for a.test.
 func withSite(f api.Fields) byKind {
 	return byKind{siteKey("p", "a.test"): f, config.Key("p", inventory): {inventoryField: `"Site/a-test"`}}
-}
-
-func TestLabelsTakeNoHostFromAWrittenSite(t *testing.T) {
-	own, foreign := api.Key{Kind: "Site", Namespace: "p", Name: "own"}, api.Key{Kind: "Site", Namespace: "q", Name: "all"}
-	for name, c := range map[string]struct {
-		cluster byKind
-		beside  []api.Spec
-		served  bool
-	}{
-		"in the same apply":  {beside: []api.Spec{{Key: own, Fields: api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}}}},
-		"with a wildcard":    {cluster: byKind{own: {"spec.hosts": `["*.test"]`}}},
-		"for any host":       {cluster: byKind{own: {"spec.to": `"a:80"`}}},
-		"in place of labels": {cluster: withSite(api.Fields{"spec.routes.r.to": `"a:80"`, "spec.routes.r.auth.basic": `"users"`})},
-		"to another service": {cluster: byKind{own: {"spec.to": `"b:80"`}}, served: true},
-		"from labels":        {cluster: withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"}), served: true},
-
-		"with a guard in another project": {cluster: byKind{foreign: {"spec.hosts": `["*.test"]`, "spec.auth.basic": `"users"`}}},
-		"open, in another project":        {cluster: byKind{foreign: {"spec.hosts": `["*.test"]`}}, served: true},
-	} {
-		for _, services := range []string{labelled(), behind("ratelimit.average=5")} {
-			p, err := read(t, services, Options{Beside: c.beside})
-			if err != nil {
-				t.Fatal(err)
-			}
-			gone, err := p.Track(t.Context(), c.cluster, true)
-			if served := servedTo(p, "a.test", "/") != ""; served != c.served || len(gone) > 0 || err != nil {
-				t.Errorf("%s beside a site %s: served: %t; deleted: %v; %v", services, name, served, gone, err)
-			}
-		}
-	}
 }
 
 func TestForwardAuthenticationReachesAContainerInAnotherNetwork(t *testing.T) {

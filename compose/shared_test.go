@@ -222,7 +222,6 @@ func TestARouterWithoutARuleGetsTheDefaultOneOrSaysSo(t *testing.T) {
 		`Host("{{ .Name `:                  "is no valid template",
 		`Host("{{ sha1sum .Name }}.test")`: "uses sha1sum .Name, which is not understood",
 		`PathPrefix("/{{ .Name }}")`:       `gives PathPrefix("/web-p"), which has no counterpart`,
-		`Host("{{ .Name }}..test")`:        "is not the name of a host",
 	} {
 		checkBehindProxy(t, port, `image: traefik, ports: ["80:80"], command: ['--providers.docker.defaultRule=`+rule+`']`, "", want)
 	}

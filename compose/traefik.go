@@ -28,6 +28,9 @@ func (r traefikRouter) convert() []string {
 	for _, host := range r.rule(r.name).Hosts() {
 		s.labelHost(host)
 	}
+	if r.rule(r.name).HasCutHost() {
+		s.cutHost = s.path + ".labels." + r.name + ".rule"
+	}
 
 	if reason := r.access[r.name].Closed; reason != "" {
 		s.omit("labels."+r.name+".rule", "no site serves this router: %s", reason)
@@ -115,7 +118,7 @@ func (r traefikRouter) options(scope proxy.Scope, scheme string) *routeOptions {
 	if options.guards() && scope.Prefix != "" && !options.directory {
 		options.set("partial", "true") // the guard of /admin covers /admin.php
 	}
-	options.validate(scope.Host)
+	options.validate()
 	return options
 }
 

@@ -89,6 +89,22 @@ func (n node) hosts() (list []string) {
 	return list
 }
 
+// HasCutHost reports whether a rule names a host that [IsCut].
+func (r Rule) HasCutHost() (found bool) {
+	r.root.walk(false, func(call node, _ bool) {
+		if call.name == "host" || call.name == "hostsni" {
+			found = found || slices.ContainsFunc(call.args, IsCut)
+		}
+	})
+	return found
+}
+
+// IsCut reports whether a host is empty or ends with a dot, as if a variable were not set.
+func IsCut(host string) bool {
+	host = strings.TrimSpace(host)
+	return host == "" || strings.HasSuffix(host, ".")
+}
+
 // Hosts returns all hosts that a rule names.
 func (r Rule) Hosts() (list []string) {
 	r.root.walk(false, func(call node, _ bool) {

@@ -1,0 +1,85 @@
+package compose
+
+import (
+	"strings"
+	"testing"
+
+	"starling.dev/starling/api"
+)
+
+func TestLabelsBesideAnotherSite(t *testing.T) {
+	const served, leftOut = "served", "left out"
+	own, foreign := api.Key{Kind: "Site", Namespace: "p", Name: "own"}, api.Key{Kind: "Site", Namespace: "q", Name: "all"}
+	named := api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}
+	wildcard := func(to string) api.Fields { return api.Fields{"spec.hosts": `["*.test"]`, "spec.to": api.Str(to)} }
+	withLogin := func(f api.Fields) api.Fields {
+		f = f.Clone()
+		f["spec.auth.basic"] = `"users"`
+		return f
+	}
+	closed := api.Fields{"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:p80"`, "spec.routes.r.allow": api.List(denyAll)}
+
+	for name, c := range map[string]struct {
+		cluster       byKind
+		beside        []api.Spec
+		open, guarded string // the outcomes for labels without and with a guard: a constant, or a part of the error
+	}{
+		"for the host":            {byKind{own: named}, nil, leftOut, "serves without that guard"},
+		"for the host, beside":    {nil, []api.Spec{{Key: own, Fields: named}}, leftOut, "serves without that guard"},
+		"for the host, guarded":   {byKind{own: withLogin(named)}, nil, leftOut, leftOut},
+		"in place of the labels":  {withSite(named), nil, leftOut, "serves without that guard"},
+		"for a wildcard":          {byKind{own: wildcard("a:80")}, nil, leftOut, served},
+		"for a guarded wildcard":  {byKind{own: withLogin(wildcard("a:80"))}, nil, leftOut, leftOut},
+		"for any host":            {byKind{own: {"spec.to": `"a:80"`}}, nil, leftOut, served},
+		"to another service":      {byKind{own: wildcard("b:80")}, nil, served, served},
+		"from the labels":         {withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"}), nil, served, served},
+		"closed by the labels":    {withSite(closed), nil, served, served},
+		"of another project":      {byKind{foreign: named}, nil, "belongs to one project", "belongs to one project"},
+		"with a foreign wildcard": {byKind{foreign: withLogin(wildcard("a:80"))}, nil, served, served},
+
+		"with a guarded route, in place of the labels": {
+			withSite(api.Fields{"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:80"`, "spec.routes.r.auth.basic": `"users"`}),
+			nil, leftOut, leftOut,
+		},
+	} {
+		for services, want := range map[string]string{labelled(): c.open, behind("ipallowlist.sourcerange=10.0.0.0/8"): c.guarded} {
+			p, err := read(t, services, Options{Beside: c.beside})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			got := served
+			gone, err := p.Track(t.Context(), c.cluster, true)
+			switch {
+			case err != nil:
+				got = err.Error()
+			case p.Objects[siteKey("p", "a.test")] == nil:
+				got = leftOut
+				leavesOut(t, p, "exists already")
+			}
+			if !strings.Contains(got, want) || len(gone) > 0 {
+				t.Errorf("%s beside a site %s: got %q, and %v deleted; want %q", services, name, got, gone, want)
+			}
+		}
+	}
+}
+
+func TestAMistakeInAHostDeletesNoSite(t *testing.T) {
+	deployed := withSite(api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:p80"`, "spec.noTimeout": "true"})
+	for labels, want := range map[string]string{
+		`'traefik.http.routers.a.rule=Host("${UNSET}.test")'`:               "not the name of a host",
+		`'traefik.http.routers.a.rule=Host("https://a.test")'`:              "not the name of a host",
+		`'traefik.http.routers.a.rule=Host("${UNSET}")'`:                    "empty or ends with a dot",
+		`'traefik.http.routers.a.rule=Host("a.${UNSET}")'`:                  "empty or ends with a dot",
+		`'caddy=${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`:          "empty or ends with a dot",
+		`'caddy=http://a.${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`: "empty or ends with a dot",
+	} {
+		p, err := read(t, "a: {image: a, expose: [80], labels: ["+labels+"]}", Options{})
+		if err == nil {
+			_, err = p.Track(t.Context(), deployed, true)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", labels, err, want)
+		}
+	}
+}
