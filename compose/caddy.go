@@ -38,8 +38,8 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		s.labelHost(proxy.CaddyHost(address))
 		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, to))
 	}
-	if m != nil && proxy.IsCut(labels[site]) {
-		s.cutHost = s.path + ".labels." + site
+	if m != nil && slices.ContainsFunc(strings.Split(labels[site], ","), proxy.IsCut) {
+		s.noteCutHost(site)
 	}
 	if options.problem != "" {
 		s.omit("labels."+site, "no site serves these hosts: %s", options.problem)

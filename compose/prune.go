@@ -57,6 +57,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
+	if err := p.refuseCutHosts(ctx, c); err != nil {
+		return nil, err
+	}
 	applied, err := p.yieldSites(ctx, c, strings.Fields(api.Fields(old.GetFields()).String(inventoryField)))
 	if err != nil {
 		return nil, err
@@ -76,9 +79,6 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	p.recordInputs(sources, exemptions)
 	lines, gone, err := p.settle(ctx, c, applied, sources, prune)
 	if err != nil {
-		return nil, err
-	}
-	if err := p.refuseCutHost(gone); err != nil {
 		return nil, err
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(lines, " "))}
@@ -178,8 +178,8 @@ func hasConvertedRoute(f api.Fields, services []string) bool {
 		return false
 	}
 	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
-		isClosed := slices.Equal(f.Strings(r.At+".allow"), []string{denyAll})
-		return (isClosed || f.Bool(r.At+".noTimeout")) && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
+		isConverted := isClosed(f, r) || f.Bool(r.At+".noTimeout")
+		return isConverted && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
 	})
 }
 

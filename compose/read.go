@@ -77,10 +77,9 @@ type Project struct {
 	// httpsRoutes lists the routes that need a certificate.
 	httpsRoutes []httpsRoute
 	// served lists the hosts that have a site from labels.
-	served []servedHost
-	// cutHost is the place of a label whose host [proxy.IsCut], or "".
-	cutHost string
-	beside  []api.Spec // see [Options.Beside]
+	served   []servedHost
+	cutHosts []cutHost
+	beside   []api.Spec // see [Options.Beside]
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
 	// unread maps the names of the volumes that stand for directories of pasted text to their paths in the project.

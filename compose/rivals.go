@@ -33,37 +33,41 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 	sites := p.withBeside(deployed)
 	for _, s := range p.served {
 		key := siteKey(p.Namespace, s.host)
-		if !p.isBeside(key) { // such a spec is meant to replace the labels, and needs no remark
-			if sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) {
-				continue
-			}
-			rival, err := p.rivalOf(ctx, c, s, sites)
-			if err != nil {
-				return nil, err
-			}
-			if rival.Name == "" {
-				continue
-			}
-			why, err := p.yieldTo(s, rival, sites[rival])
-			if err != nil {
-				return nil, fmt.Errorf("services.%s.labels: %w", s.service, err)
-			}
-			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels: %s, and apply again", s.service, why))
+		hasHost := sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) && !p.isBeside(key)
+		if hasHost || p.Objects[key] == nil { // or it has yielded for another service
+			continue
+		}
+		rival, err := p.rivalOf(ctx, c, s, sites)
+		if err != nil {
+			return nil, err
+		}
+		if rival.Name == "" {
+			continue
 		}
 
+		why, err := p.yieldTo(s, rival, sites[rival])
+		if err != nil {
+			return nil, fmt.Errorf("services.%s.labels: %w", s.service, err)
+		}
+		if !p.isBeside(key) { // such a spec is meant to replace the labels, and needs no remark
+			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels: %s, and apply again", s.service, why))
+		}
 		delete(p.Objects, key)
 		applied = slices.DeleteFunc(applied, func(line string) bool { return line == lineOf(key) })
 	}
-	p.Omitted = unique(p.Omitted)
 	return applied, nil
 }
 
 // rivalOf returns a site that has the name of the host's site, or names the host, or is written and gets its requests. It returns the
 // zero key if there is none.
 func (p *Project) rivalOf(ctx context.Context, c Cluster, s servedHost, sites map[api.Key]api.Fields) (api.Key, error) {
+	if key := siteKey(p.Namespace, s.host); sites[key] != nil {
+		return key, nil
+	}
+
 	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
 		f := sites[key]
-		if key == siteKey(p.Namespace, s.host) || (slices.Contains(f.Strings("spec.hosts"), s.host) && !site.IsInternal(f)) {
+		if slices.Contains(f.Strings("spec.hosts"), s.host) && !site.IsInternal(f) {
 			return key, nil
 		}
 		if site.IsInternal(f) || key.Namespace != p.Namespace || !p.isCaughtBy(s, f) {
@@ -78,38 +82,36 @@ func (p *Project) rivalOf(ctx context.Context, c Cluster, s servedHost, sites ma
 	return api.Key{}, nil
 }
 
-// isCaughtBy reports whether a site of the project sends the host's requests to the same service without naming the host. An open
-// site doesn't count beside labels with a guard.
+// isCaughtBy reports whether a site of the project gets the host's requests without naming it, and leads to each service that the labels
+// lead to. An open site doesn't count beside labels with a guard.
 func (p *Project) isCaughtBy(s servedHost, f api.Fields) bool {
 	_, domain, _ := strings.Cut(s.host, ".")
-	hosts := f.Strings("spec.hosts")
-	getsHost := len(hosts) == 0 || slices.Contains(hosts, "*."+domain)
-	isWeaker := !hasAnyGuard(f) && hasAnyGuard(p.Objects[siteKey(p.Namespace, s.host)])
-	return getsHost && !isWeaker && slices.Contains(servicesOf(f), nameOf(s.service))
-}
+	hosts, own := f.Strings("spec.hosts"), p.Objects[siteKey(p.Namespace, s.host)]
+	if (len(hosts) > 0 && !slices.Contains(hosts, "*."+domain)) || (hasAnyGuard(own) && !hasAnyGuard(f)) {
+		return false
+	}
 
-func hasAnyGuard(f api.Fields) bool {
-	return hasOwnGuard(f) || slices.ContainsFunc(site.Routes(f), func(r site.Route) bool { return hasGuard(f, r.At) })
+	isLacking := func(name string) bool { return !slices.Contains(servicesOf(f), name) }
+	return len(servicesOf(own)) > 0 && !slices.ContainsFunc(servicesOf(own), isLacking)
 }
 
 // yieldTo returns why the labels leave a host to a rival with some fields, and what to do. It fails if the rival can't stand in for them.
 func (p *Project) yieldTo(s servedHost, rival api.Key, f api.Fields) (why string, err error) {
 	own := p.Objects[siteKey(p.Namespace, s.host)]
+	unguarded := unguardedPath(p.Namespace, own, f)
 	if rival.Namespace != p.Namespace {
 		why = fmt.Sprintf("%s serves %s, and a host belongs to one project; put both services into one, or give each its own host",
 			rival, s.host)
-		if !p.dividesHost(own, f) {
+		takesGuards := isHandWritten(f) && hasAnyGuard(own) && unguarded == ""
+		if !takesGuards && !p.dividesHost(own, f) {
 			return "", errors.New(why)
 		}
 		return why, nil // trackGuards decides whether that loses a guard
 	}
 
-	for _, r := range site.Routes(own) {
-		guard := hostGuard{host: s.host, path: r.Path, settings: guardSettings(p.Namespace, own, r.At)}
-		if guard.settings != nil && !hasOwnGuard(f) && guard.isLostIn(p.Namespace, f) {
-			return "", fmt.Errorf("they guard %s%s, which %s serves without that guard; give that Site the guard, delete it, or remove them",
-				s.host, r.Path, rival)
-		}
+	if unguarded != "" {
+		return "", fmt.Errorf("they guard %s%s, which %s serves without that guard; give that Site the guard, delete it, or remove them",
+			s.host, unguarded, rival)
 	}
 	return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", rival, s.host), nil
 }

@@ -7,16 +7,19 @@ import (
 	"starling.dev/starling/api"
 )
 
+// plus returns a copy of some fields with a further one.
+func plus(f api.Fields, path, value string) api.Fields {
+	f = f.Clone()
+	f[path] = value
+	return f
+}
+
 func TestLabelsBesideAnotherSite(t *testing.T) {
 	const served, leftOut = "served", "left out"
 	own, foreign := api.Key{Kind: "Site", Namespace: "p", Name: "own"}, api.Key{Kind: "Site", Namespace: "q", Name: "all"}
 	named := api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}
 	wildcard := func(to string) api.Fields { return api.Fields{"spec.hosts": `["*.test"]`, "spec.to": api.Str(to)} }
-	withLogin := func(f api.Fields) api.Fields {
-		f = f.Clone()
-		f["spec.auth.basic"] = `"users"`
-		return f
-	}
+	withRanges := func(f api.Fields) api.Fields { return plus(f, "spec.allow", `["192.0.2.0/24"]`) }
 	closed := api.Fields{"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:p80"`, "spec.routes.r.allow": api.List(denyAll)}
 
 	for name, c := range map[string]struct {
@@ -26,20 +29,32 @@ func TestLabelsBesideAnotherSite(t *testing.T) {
 	}{
 		"for the host":            {byKind{own: named}, nil, leftOut, "serves without that guard"},
 		"for the host, beside":    {nil, []api.Spec{{Key: own, Fields: named}}, leftOut, "serves without that guard"},
-		"for the host, guarded":   {byKind{own: withLogin(named)}, nil, leftOut, leftOut},
+		"for the host, guarded":   {byKind{own: withRanges(named)}, nil, leftOut, leftOut},
 		"in place of the labels":  {withSite(named), nil, leftOut, "serves without that guard"},
 		"for a wildcard":          {byKind{own: wildcard("a:80")}, nil, leftOut, served},
-		"for a guarded wildcard":  {byKind{own: withLogin(wildcard("a:80"))}, nil, leftOut, leftOut},
+		"for a guarded wildcard":  {byKind{own: withRanges(wildcard("a:80"))}, nil, leftOut, leftOut},
 		"for any host":            {byKind{own: {"spec.to": `"a:80"`}}, nil, leftOut, served},
 		"to another service":      {byKind{own: wildcard("b:80")}, nil, served, served},
 		"from the labels":         {withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"}), nil, served, served},
 		"closed by the labels":    {withSite(closed), nil, served, served},
 		"of another project":      {byKind{foreign: named}, nil, "belongs to one project", "belongs to one project"},
-		"with a foreign wildcard": {byKind{foreign: withLogin(wildcard("a:80"))}, nil, served, served},
+		"with a foreign wildcard": {byKind{foreign: withRanges(wildcard("a:80"))}, nil, served, served},
 
 		"with a guarded route, in place of the labels": {
-			withSite(api.Fields{"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:80"`, "spec.routes.r.auth.basic": `"users"`}),
+			withSite(api.Fields{"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:80"`, "spec.routes.r.allow": `["192.0.2.0/24"]`}),
 			nil, leftOut, leftOut,
+		},
+		"with a guard of another kind": {byKind{own: plus(named, "spec.auth.basic", `"users"`)}, nil, leftOut, "without that guard"},
+		"with an open route below its guard": {
+			withSite(api.Fields{
+				"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:80"`, "spec.routes.r.allow": `["192.0.2.0/24"]`,
+				"spec.routes.s.path": `"/api"`, "spec.routes.s.to": `"a:80"`,
+			}),
+			nil, leftOut, "guard a.test/api",
+		},
+		"from labels with other ranges, and not in the inventory": {
+			byKind{siteKey("p", "a.test"): plus(plus(closed, "spec.routes.r.allow", `["192.0.2.0/24"]`), "spec.routes.r.noTimeout", "true")},
+			nil, leftOut, "without that guard",
 		},
 	} {
 		for services, want := range map[string]string{labelled(): c.open, behind("ipallowlist.sourcerange=10.0.0.0/8"): c.guarded} {
@@ -67,12 +82,14 @@ func TestLabelsBesideAnotherSite(t *testing.T) {
 func TestAMistakeInAHostDeletesNoSite(t *testing.T) {
 	deployed := withSite(api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:p80"`, "spec.noTimeout": "true"})
 	for labels, want := range map[string]string{
-		`'traefik.http.routers.a.rule=Host("${UNSET}.test")'`:               "not the name of a host",
-		`'traefik.http.routers.a.rule=Host("https://a.test")'`:              "not the name of a host",
-		`'traefik.http.routers.a.rule=Host("${UNSET}")'`:                    "empty or ends with a dot",
-		`'traefik.http.routers.a.rule=Host("a.${UNSET}")'`:                  "empty or ends with a dot",
-		`'caddy=${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`:          "empty or ends with a dot",
-		`'caddy=http://a.${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`: "empty or ends with a dot",
+		`'traefik.http.routers.a.rule=Host("${UNSET}.test")'`:                     "not the name of a host",
+		`'traefik.http.routers.a.rule=Host("https://a.test")'`:                    "not the name of a host",
+		`'traefik.http.routers.a.rule=Host("${UNSET}")'`:                          "empty or ends with a dot",
+		`'traefik.http.routers.a.rule=Host("a.${UNSET}")'`:                        "empty or ends with a dot",
+		`'traefik.http.routers.a.rule=${UNSET}'`:                                  "empty or ends with a dot",
+		`'caddy=${UNSET}, http://b.test', 'caddy.reverse_proxy={{upstreams 80}}'`: "empty or ends with a dot",
+		`'caddy=${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`:                "empty or ends with a dot",
+		`'caddy=http://a.${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`:       "empty or ends with a dot",
 	} {
 		p, err := read(t, "a: {image: a, expose: [80], labels: ["+labels+"]}", Options{})
 		if err == nil {
@@ -80,6 +97,38 @@ func TestAMistakeInAHostDeletesNoSite(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", labels, err, want)
+		}
+	}
+}
+
+func TestAnEmptyHostOpensNoGuardedPath(t *testing.T) {
+	deployed := withSite(api.Fields{
+		"spec.to": `"a:p80"`, "spec.noTimeout": "true",
+		"spec.routes.r.path": `"/admin"`, "spec.routes.r.to": `"a:p80"`, "spec.routes.r.allow": `["10.0.0.0/8"]`,
+	})
+	p := converts(t, labelled(`routers.g.rule=Host("${UNSET}") && PathPrefix("/admin")`), nil)
+	if _, err := p.Track(t.Context(), deployed, false); err == nil || !strings.Contains(err.Error(), "would lose its route for /admin") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+func TestAnEmptyHostOfAnotherServiceKeepsNoSite(t *testing.T) {
+	p := converts(t, `a: {image: a}, b: {image: a, expose: [80], labels: ['traefik.http.routers.b.rule=Host("${UNSET}")']}`, nil)
+	gone, err := p.Track(t.Context(), withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"}), true)
+	if err != nil || len(gone) != 1 {
+		t.Errorf("got %v, and %v deleted; want the site deleted", err, gone)
+	}
+}
+
+func TestASiteOfTheSameNameInTheSameApplyKeepsTheGuardsOfLabels(t *testing.T) {
+	open := api.Spec{Key: siteKey("p", "a.test"), Fields: api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}}
+	for services, refused := range map[string]bool{labelled(): false, behind("ipallowlist.sourcerange=10.0.0.0/8"): true} {
+		p, err := read(t, services, Options{Beside: []api.Spec{open}})
+		if err == nil {
+			_, err = p.Track(t.Context(), byKind{}, false)
+		}
+		if (err != nil) != refused {
+			t.Errorf("%s: got %v, want a refusal: %t", services, err, refused)
 		}
 	}
 }

@@ -28,8 +28,8 @@ func (r traefikRouter) convert() []string {
 	for _, host := range r.rule(r.name).Hosts() {
 		s.labelHost(host)
 	}
-	if r.rule(r.name).HasCutHost() {
-		s.cutHost = s.path + ".labels." + r.name + ".rule"
+	if rule, isWritten := r.labels[r.name+".rule"]; (isWritten && rule == "") || r.rule(r.name).HasCutHost() {
+		s.noteCutHost(r.name + ".rule")
 	}
 
 	if reason := r.access[r.name].Closed; reason != "" {

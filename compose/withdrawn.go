@@ -2,7 +2,6 @@ package compose
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -179,14 +178,4 @@ func admitsSite(rule api.Key, f api.Fields, sites map[api.Key]api.Fields) bool {
 		}
 	}
 	return false
-}
-
-// refuseCutHost fails if a site would be deleted while a label lacks its host, which may have been that site's.
-func (p *Project) refuseCutHost(gone []api.Key) error {
-	i := slices.IndexFunc(gone, site.Is)
-	if p.cutHost == "" || i < 0 {
-		return nil
-	}
-	return fmt.Errorf("%s: its host is empty or ends with a dot, and %s would be deleted; set the variable in it, or delete that site first",
-		p.cutHost, gone[i])
 }
