@@ -22,7 +22,7 @@ const browserTests = "../../cmd/peer/internal/web/browser"
 
 // serveDashboard starts `peer dashboard` until the test ends, and returns its link.
 func serveDashboard(t testing.TB, cmd *exec.Cmd) (link string, err error) {
-	cmd.Stderr = os.Stderr
+	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
