@@ -67,10 +67,8 @@ func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
 func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
 	const docs = `traefik.http.routers.a.rule: 'Host("a.test") && PathPrefix("/docs")'`
 	for name, c := range map[string]struct{ first, second string }{
-		"no guard":          {ruleLabel, adminRouter + "zip"},
-		"another path":      {docs, adminRouter + "lan"},
-		"the same guards":   {guardedRouter + "'lan,login'", adminRouter + "'login,zip,lan'"},
-		"the guard's first": {adminRouter + "lan", ruleLabel + ", traefik.http.routers.a.middlewares: zip"},
+		"another path":    {docs, adminRouter + "lan"},
+		"the same guards": {guardedRouter + "'lan,login'", adminRouter + "'login,zip,lan'"},
 	} {
 		h := homelab{objects: map[api.Key]api.Fields{}}
 		h.applyLabels(t, "first", c.first)
@@ -82,12 +80,17 @@ func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
 	}
 }
 
-func TestTwoProjectsCannotClaimOnePath(t *testing.T) {
-	for _, labels := range []string{ruleLabel, adminRouter + "lan"} {
+func TestARouteThatAnotherProjectKeepsFromItsHostFailsTheApply(t *testing.T) {
+	for name, c := range map[string]struct{ first, second string }{
+		"the same host":         {ruleLabel, ruleLabel},
+		"the same guarded path": {adminRouter + "lan", adminRouter + "lan"},
+		"an open path":          {ruleLabel, adminRouter + "zip"},
+		"the rest of the host":  {adminRouter + "lan", ruleLabel},
+	} {
 		h := homelab{objects: map[api.Key]api.Fields{}}
-		h.applyLabels(t, "production", labels)
-		if _, err := h.applyLabels(t, "staging", labels); err == nil || !strings.Contains(err.Error(), "a host belongs to one project") {
-			t.Errorf("%s: got %v, want a refusal", labels, err)
+		h.applyLabels(t, "first", c.first)
+		if _, err := h.applyLabels(t, "second", c.second); err == nil || !strings.Contains(err.Error(), "a host belongs to one project") {
+			t.Errorf("%s: got %v, want a refusal", name, err)
 		}
 	}
 }

@@ -102,11 +102,11 @@ func (p *Project) yieldTo(s servedHost, rival api.Key, f api.Fields) (why string
 	if rival.Namespace != p.Namespace {
 		why = fmt.Sprintf("%s serves %s, and a host belongs to one project; put both services into one, or give each its own host",
 			rival, s.host)
-		takesGuards := isHandWritten(f) && hasAnyGuard(own) && unguarded == ""
-		if !takesGuards && !p.dividesHost(own, f) {
+		takesGuards := isHandWritten(f) && unguarded == ""
+		if !hasAnyGuard(own) || (!takesGuards && !p.dividesHost(own, f)) {
 			return "", errors.New(why)
 		}
-		return why, nil // trackGuards decides whether that loses a guard
+		return why, nil // the labels still guard their paths; see trackGuards
 	}
 
 	if unguarded != "" {
