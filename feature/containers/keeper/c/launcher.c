@@ -1,6 +1,6 @@
 // Begins a job without starting the whole program: `LAUNCHER COMMAND ARG`. See ../launcher.go, and ../delegate.go for the messages.
 
-#include "../../../reaper/c/linux.h"
+#include "../../reaper/c/linux.h"
 
 enum { FIRST_FILE = 3, SECOND_FILE = 4, READY = 5 };
 
