@@ -12,6 +12,8 @@ import (
 // shown lists the Go programs that the manual tells people to copy.
 var shown = []string{"examples/loops/*/main.go", "client/example_test.go", "compose/example_test.go", "loop/example_test.go"}
 
+const releasedRig = "./internal/dev/bench/rig/"
+
 func TestTheExamplesOfTheLatestReleaseCompile(t *testing.T) {
 	const root = "../.."
 	released := t.TempDir()
@@ -33,6 +35,12 @@ func TestTheExamplesOfTheLatestReleaseCompile(t *testing.T) {
 		}
 	}
 
+	// The examples start their peer with a helper of the tests, which programs can't import. That stands in its place in the release.
+	helpers, _ := filepath.Glob(root + "/test/rig/*.go") // the pattern is valid
+	for _, file := range helpers {
+		replace[releasedRig+filepath.Base(file)] = "." + file[len(root):]
+	}
+
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +49,7 @@ func TestTheExamplesOfTheLatestReleaseCompile(t *testing.T) {
 	if err := os.WriteFile(overlay, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := run(t.Context(), root, "go", append([]string{"vet", "-overlay", overlay}, packages...)...); err != nil {
+	if err := run(t.Context(), root, "go", append([]string{"test", "-vet=off", "-run=^$", "-overlay", overlay}, packages...)...); err != nil {
 		t.Error(err)
 	}
 }
