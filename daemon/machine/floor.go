@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"time"
+
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/peer"
 )
@@ -25,13 +28,7 @@ func NewFloor(core *peer.Driver) *Floor { return &Floor{core: core, refused: mak
 
 // Check fails if this machine must not report its first inventory. [Floor.Run] then returns the same error.
 func (f *Floor) Check(ctx context.Context) error {
-	var tooOld *api.Error
-	err := f.core.Query(ctx, func(c *peer.Core) {
-		self, _ := c.See(api.Key{Kind: "Machine", Name: c.Self().Name})
-		if self.Object == nil || !self.Object.Status().Has("status.version") {
-			tooOld = level.CheckFloor(c.Cluster(nil))
-		}
-	})
+	tooOld, err := f.judge(ctx)
 	if err != nil || tooOld == nil {
 		return err
 	}
@@ -42,6 +39,31 @@ func (f *Floor) Check(ctx context.Context) error {
 	default:
 	}
 	return err
+}
+
+// judgeFor bounds the wait of a new machine for the versions of the others, who may all have gone. It is less than the timeout of the step.
+const judgeFor = 8 * time.Second
+
+// judge returns why a new machine's cluster is too old, or nil. Its log and its gossip may be incomplete at first, so it waits until
+// it knows a peer that is too old, or one that is not.
+func (f *Floor) judge(ctx context.Context) (tooOld *api.Error, err error) {
+	deadline := time.Now().Add(judgeFor)
+	for {
+		isJudged := true
+		err := f.core.Query(ctx, func(c *peer.Core) {
+			self, _ := c.See(api.Key{Kind: "Machine", Name: c.Self().Name})
+			if self.Object == nil || !self.Object.Status().Has("status.version") {
+				tooOld = level.CheckFloor(c.Cluster(nil))
+				isJudged = tooOld != nil || len(c.Members()) == 1 || level.ReachesFloor(c.Cluster(nil))
+			}
+		})
+		if err != nil || isJudged || time.Now().After(deadline) {
+			return tooOld, err
+		}
+		if !syncs.After(ctx, 10*time.Millisecond) {
+			return nil, ctx.Err()
+		}
+	}
 }
 
 // Run waits until the context ends, or [Floor.Check] refuses.

@@ -1,6 +1,8 @@
 package level
 
 import (
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 )
@@ -35,4 +37,9 @@ func CheckFloor(c lifecycle.Cluster) *api.Error {
 		}
 	}
 	return nil
+}
+
+// ReachesFloor reports whether some machine has reported [Floor] or a higher level.
+func ReachesFloor(c lifecycle.Cluster) bool {
+	return slices.ContainsFunc(c.Objects("Machine"), func(m *lifecycle.Object) bool { return m.Select(Field).Int(Field) >= Floor })
 }

@@ -47,3 +47,11 @@ func TestOnlyARunningPeerBelowTheFloorIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAReportShowsThatAClusterReachesTheFloor(t *testing.T) {
+	for reported, want := range map[int]bool{0: false, level.Floor - 1: false, level.Floor: true, level.Latest(): true} {
+		if got := level.ReachesFloor(oneMachine{status: api.Fields{level.Field: api.Int(reported)}}); got != want {
+			t.Errorf("level %d: got %t, want %t", reported, got, want)
+		}
+	}
+}
