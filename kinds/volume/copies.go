@@ -25,13 +25,21 @@ func lastRound(c lifecycle.Cluster, s State, next nextHome) (shutdown string, fr
 		return "", false
 	}
 	holders, _ := lastCopies(s, down)
-	return lastCopyTag(s, down), next.fromCopy() && slices.Contains(holders, next.machine())
+	fromLastCopy = next.fromCopy() && slices.Contains(holders, next.machine())
+	if fromLastCopy {
+		c.Follow(api.Key{Kind: "Machine"})
+	}
+	return lastCopyTag(s, down), fromLastCopy
 }
 
 // neverUsed returns [copyRound.Unused].
 func neverUsed(c lifecycle.Cluster, s State) bool {
 	isFirst := !s.status().HasCopied() || s.Status.Has(fieldEarly)
-	return isFirst && !s.Claim.Sync && !slices.ContainsFunc(c.Users(s.Key), hasStarted)
+	isUnused := isFirst && !s.Claim.Sync && !slices.ContainsFunc(c.Users(s.Key), hasStarted)
+	if isUnused {
+		c.Follow(api.Key{Kind: "Machine"})
+	}
+	return isUnused
 }
 
 // hasStarted reports whether an object is a pod that is ready, has ended, or runs and is not meant to become ready.
