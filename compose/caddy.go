@@ -23,6 +23,8 @@ var (
 	harmlessInCaddy = lazy.Regexp(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
 		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|sablier|try_files|uri)(_\d+)?(\.|$)|` +
 		`@|tls($|\.(dns|issuer|on_demand|propagation_\w+|protocols|resolvers))|$)`)
+	// addressSeparator matches one separator between the addresses of a block, so that an empty address shows.
+	addressSeparator = lazy.Regexp(` *, *| `)
 	// unconditional matches the arguments of Caddy's redir if they have no matcher.
 	unconditional = lazy.Regexp(`^(\*\s|https?://)`)
 	// byAddress matches a matcher of Caddy that tells visitors apart. Any directive may turn them away with it.
@@ -38,7 +40,7 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		s.labelHost(proxy.CaddyHost(address))
 		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, to))
 	}
-	if m != nil && slices.ContainsFunc(strings.Split(labels[site], ","), proxy.IsCut) {
+	if m != nil && slices.ContainsFunc(addressSeparator().Split(labels[site], -1), proxy.IsCut) {
 		s.noteCutHost(site)
 	}
 	if options.problem != "" {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
 )
 
 // applyLabels applies a project with one labelled service behind a shared proxy.
@@ -47,7 +48,7 @@ func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
 	} {
 		h := homelab{objects: map[api.Key]api.Fields{}}
 		h.applyLabels(t, "wiki", c.open)
-		if _, err := h.applyLabels(t, "adm", c.guard); err == nil || !strings.Contains(err.Error(), "site/wiki/a-test serves without") {
+		if _, err := h.applyLabels(t, "adm", c.guard); err == nil || !strings.Contains(err.Error(), "site/wiki/a-test serves") {
 			t.Errorf("%s after the open site: got %v, want a refusal", name, err)
 		}
 
@@ -64,26 +65,11 @@ func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
 	}
 }
 
-func TestARouteYieldsToAnotherProjectIfNoGuardIsLost(t *testing.T) {
-	const docs = `traefik.http.routers.a.rule: 'Host("a.test") && PathPrefix("/docs")'`
-	for name, c := range map[string]struct{ first, second string }{
-		"another path":    {docs, adminRouter + "lan"},
-		"the same guards": {guardedRouter + "'lan,login'", adminRouter + "'login,zip,lan'"},
-	} {
-		h := homelab{objects: map[api.Key]api.Fields{}}
-		h.applyLabels(t, "first", c.first)
-		p, err := h.applyLabels(t, "second", c.second)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		leavesOut(t, p, "a host belongs to one project")
-	}
-}
-
 func TestARouteThatAnotherProjectKeepsFromItsHostFailsTheApply(t *testing.T) {
 	for name, c := range map[string]struct{ first, second string }{
 		"the same host":         {ruleLabel, ruleLabel},
 		"the same guarded path": {adminRouter + "lan", adminRouter + "lan"},
+		"a guarded path":        {guardedRouter + "'lan,login'", adminRouter + "'login,zip,lan'"},
 		"an open path":          {ruleLabel, adminRouter + "zip"},
 		"the rest of the host":  {adminRouter + "lan", ruleLabel},
 	} {
@@ -95,12 +81,18 @@ func TestARouteThatAnotherProjectKeepsFromItsHostFailsTheApply(t *testing.T) {
 	}
 }
 
-func TestAWrittenSiteMayServeThePathsOfAnotherProject(t *testing.T) {
-	h := homelab{objects: map[api.Key]api.Fields{}}
-	h.applyLabels(t, "wiki", ruleLabel)
-	h.objects[siteKey("wiki", "a.test")] = api.Fields{"spec.hosts": api.List("a.test"), "spec.to": api.Str("web:80")}
-	if _, err := h.applyLabels(t, "adm", adminRouter+"lan"); err != nil {
-		t.Error(err)
+func TestAWrittenSiteMayTakeTheGuardsOfAnotherProject(t *testing.T) {
+	open := api.Fields{"spec.hosts": api.List("a.test"), "spec.to": api.Str("web:80")}
+	for _, c := range []struct {
+		site    api.Fields
+		refused bool
+	}{{open, true}, {plus(open, "spec.allow", `["10.0.0.0/8"]`), false}} {
+		h := homelab{objects: map[api.Key]api.Fields{}}
+		h.applyLabels(t, "wiki", ruleLabel)
+		h.objects[siteKey("wiki", "a.test")] = c.site
+		if _, err := h.applyLabels(t, "adm", adminRouter+"lan"); (err != nil) != c.refused {
+			t.Errorf("beside %v: got %v, want a refusal: %t", c.site, err, c.refused)
+		}
 	}
 }
 
@@ -123,9 +115,8 @@ func TestAGuardForAnotherHostOrPortIsNotLost(t *testing.T) {
 func TestASiteKeepsAGuardThatAnotherProjectShares(t *testing.T) {
 	h := homelab{objects: map[api.Key]api.Fields{}}
 	h.applyLabels(t, "home", guardedRouter+"lan")
-	if _, err := h.applyLabels(t, "adm", adminRouter+"lan"); err != nil {
-		t.Fatal(err)
-	}
+	h.objects[api.Key{Kind: "Service", Namespace: "adm", Name: "web"}] = api.Fields{}
+	h.objects[config.Key("adm", inventory)] = api.Fields{inventoryGuards: `"a.test/admin"`} // as 0.4.0 has stored it
 
 	if _, err := h.applyLabels(t, "home", ruleLabel); err == nil || !strings.Contains(err.Error(), "adm may guard a.test/admin") {
 		t.Errorf("without its guard: got %v, want a refusal", err)

@@ -102,11 +102,11 @@ func (p *Project) yieldTo(s servedHost, rival api.Key, f api.Fields) (why string
 	if rival.Namespace != p.Namespace {
 		why = fmt.Sprintf("%s serves %s, and a host belongs to one project; put both services into one, or give each its own host",
 			rival, s.host)
-		takesGuards := isHandWritten(f) && unguarded == ""
-		if !hasAnyGuard(own) || (!takesGuards && !p.dividesHost(own, f)) {
+		takesGuards := isHandWritten(f) && hasAnyGuard(own) && unguarded == ""
+		if !takesGuards {
 			return "", errors.New(why)
 		}
-		return why, nil // the labels still guard their paths; see trackGuards
+		return why, nil
 	}
 
 	if unguarded != "" {
@@ -114,17 +114,6 @@ func (p *Project) yieldTo(s servedHost, rival api.Key, f api.Fields) (why string
 			s.host, unguarded, rival)
 	}
 	return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", rival, s.host), nil
-}
-
-// dividesHost reports whether the project's site and another have different paths of their host, behind a proxy that they share.
-func (p *Project) dividesHost(own, other api.Fields) bool {
-	paths := guardedPaths(other)
-	isTaken := func(r site.Route) bool {
-		_, taken := paths[r.Path]
-		return taken
-	}
-	sharesProxy := value(p.proxyProject) != "" && value(p.proxyProject) != noProxy
-	return sharesProxy && !slices.ContainsFunc(site.Routes(own), isTaken)
 }
 
 // isConverted reports whether a deployed site comes from the labels of its project.

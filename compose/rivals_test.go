@@ -88,6 +88,7 @@ func TestAMistakeInAHostDeletesNoSite(t *testing.T) {
 		`'traefik.http.routers.a.rule=Host("a.${UNSET}")'`:                        "empty or ends with a dot",
 		`'traefik.http.routers.a.rule=${UNSET}'`:                                  "empty or ends with a dot",
 		`'caddy=${UNSET}, http://b.test', 'caddy.reverse_proxy={{upstreams 80}}'`: "empty or ends with a dot",
+		`'caddy=${UNSET} http://b.test', 'caddy.reverse_proxy={{upstreams 80}}'`:  "empty or ends with a dot",
 		`'caddy=${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`:                "empty or ends with a dot",
 		`'caddy=http://a.${UNSET}', 'caddy.reverse_proxy={{upstreams 80}}'`:       "empty or ends with a dot",
 	} {
