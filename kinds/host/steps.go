@@ -31,7 +31,7 @@ type Host interface {
 	Waker
 }
 
-// ContainerRecords is what a machine remembers of its containers.
+// ContainerRecords are a machine's notes on its containers.
 type ContainerRecords interface {
 	ImageNotes
 	ImageVolumes

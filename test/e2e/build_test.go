@@ -54,7 +54,7 @@ func writeImages(file, program string, refs []string) error {
 	return tarball.MultiRefWriteToFile(file, images)
 }
 
-// buildOnce makes a file with build. The processes of one run of scripts/test share what they build, under a name, in the directory
+// buildOnce makes a file with build. The processes of one run of scripts/test share such files by name, in the directory
 // STARLING_BUILT. Each gets a copy.
 func buildOnce(name, file string, build func(file string) error) error {
 	dir := os.Getenv("STARLING_BUILT")

@@ -21,7 +21,7 @@ var (
 // importBan keeps some packages from importing others, although the order allows it. All are patterns for [fits].
 type importBan struct {
 	of, imports, except []string
-	// isDeep extends the ban to what the packages import through others.
+	// isDeep extends the ban to indirect imports.
 	isDeep bool
 	why    string
 }

@@ -2,6 +2,6 @@
 //
 // A fork is one change set. Its data is copied first, under the names of its volumes, so an interruption leaves no part of a fork.
 //
-// Package confine fences what a fork's specs may ask for. Each machine fences its traffic: daemon/network/fences.go reads the forks,
+// Package confine limits a fork's specs. Each machine fences its traffic: daemon/network/fences.go reads the forks,
 // netstack/policy/fence.go plans the rules, and the files fence.go of netstack/linux/policies and netstack/dns enforce them.
 package forks

@@ -1,2 +1,2 @@
-// Package podset has what the kinds share that consist of pods.
+// Package podset has the shared parts of the kinds that run pods.
 package podset
