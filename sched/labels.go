@@ -9,6 +9,10 @@ import (
 // LabelHostname is a label that every machine has. Its value is the machine's name, unless the machine sets another.
 const LabelHostname = "node.hostname"
 
+// LabelArch is a label that every machine has once it has reported its processor. Its value is as in an image's platform: amd64, arm64.
+// A machine that emulates another processor may set that instead.
+const LabelArch = "node.arch"
+
 // LabelFence is a label that every machine has, with the value true. Peers that know no forks don't see it, so they neither place nor
 // admit a pod that requires it. It has the project's own prefix, since people may already use any plain name.
 const LabelFence = "starling.dev/fence"

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
@@ -74,7 +75,7 @@ func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) 
 	label := cmp.Or(fields.PodSpec(o.Fields).Spread(), sched.LabelHostname)
 	used, offered := map[string]bool{}, map[string]bool{}
 	for _, m := range members(s) {
-		value := fields.MachineSpec(m.Fields).Labels().Get(label)
+		value := selector.Labels(m)[label]
 		if label == sched.LabelHostname {
 			value = cmp.Or(value, m.Key.Name)
 		}

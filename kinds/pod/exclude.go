@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/sched"
@@ -37,7 +38,7 @@ func Mismatch(machine *lifecycle.Object, f api.Fields) string {
 	var excluded map[string][]string
 	addExcluded(&excluded, f)
 
-	m := sched.Machine{Name: machine.Key.Name, Labels: machineLabels(machine)}
+	m := sched.Machine{Name: machine.Key.Name, Labels: selector.Labels(machine)}
 	return m.Mismatch(maps.Collect(fields.PodSpec(f).Require().All()), excluded)
 }
 

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -123,7 +124,7 @@ func candidates(v lifecycle.View, pods []api.Key, runtime string, ports []uint16
 		}
 		status, total := fields.MachineStatus(o.Select("status.ready", "status.fault", "status.runtimes")), capacityOf(o)
 		m := sched.Machine{
-			Name: o.Key.Name, Labels: machineLabels(o), Standing: standingOf(v, o), Fault: faultOf(status, runtime),
+			Name: o.Key.Name, Labels: selector.Labels(o), Standing: standingOf(v, o), Fault: faultOf(status, runtime),
 			CPU: int64(total.CPU.Value), Memory: int64(total.Memory.Value),
 			Pods: v.Placed(o.Key.Name, pod), Siblings: siblings[o.Key.Name],
 			UsedCPU: used.CPU, UsedMemory: used.Memory, Ports: portHolders(v, o.Key.Name, pod, ports, used.Ports, listening(o, ports)),
@@ -134,10 +135,6 @@ func candidates(v lifecycle.View, pods []api.Key, runtime string, ports []uint16
 		machines = append(machines, m)
 	}
 	return machines
-}
-
-func machineLabels(machine *lifecycle.Object) map[string]string {
-	return maps.Collect(fields.MachineSpec(machine.Fields).Labels().All())
 }
 
 func standingOf(v lifecycle.View, o *lifecycle.Object) string {

@@ -58,6 +58,9 @@ func missingLabel(k, want string, machines []sched.Machine) string {
 	if k == sched.LabelHostname {
 		return fmt.Sprintf("no machine is called %s; see `peer machine ls`", want)
 	}
+	if k == sched.LabelArch {
+		return fmt.Sprintf("no machine has the processor %s; add one, or use an image for another processor", want)
+	}
 	var pairs []string
 	for _, m := range machines {
 		for name, value := range m.Labels { // sorted below

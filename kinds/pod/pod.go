@@ -101,8 +101,8 @@ var podGroups = []api.Group{
 	{Path: "spec.containers.*.mounts.*", Key: api.KeyName, Doc: "The volume of this name in spec.volumes, unless it names a volume, a directory of the machine, a config, a secret or a tmpfs."},
 	{Path: "spec.containers.*.probes", Doc: "Health checks that the machine runs against the container. Only changes of the pod's readiness are recorded."},
 	{Path: "spec.containers.*.probes.*", Key: probeKey, Doc: "The startup probe runs first; the others begin when it has passed, and if it fails, the container is restarted. The readiness probe decides status.ready. If the liveness probe fails, the container is restarted. Each probe has exactly one of http, tcp, grpc, exec and fromImage."},
-	{Path: "spec.require", Doc: "Labels that the machine must have, each with the same value. The label node.hostname is its name. A " +
-		"running pod stays if a label is removed."},
+	{Path: "spec.require", Doc: "Labels that the machine must have, each with the same value. The label node.hostname is its name, " +
+		"and node.arch its processor: amd64 or arm64. A running pod stays if a label is removed."},
 	{Path: "spec.require.*", Key: api.KeyLabel},
 	{Path: "spec.stop", Doc: "How the pod's containers are stopped."},
 	{Path: "spec.network", Doc: "The pod's network settings. A pod always has one IPv6 address. For a server that listens only on " +

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -55,7 +56,7 @@ func mismatchOf(m *lifecycle.Object, users []*lifecycle.Object) (why string) {
 		return "is drained"
 	}
 
-	machine := sched.Machine{Name: m.Key.Name, Labels: maps.Collect(fields.MachineSpec(m.Fields).Labels().All())}
+	machine := sched.Machine{Name: m.Key.Name, Labels: selector.Labels(m)}
 	for _, u := range users {
 		var excluded map[string][]string
 		addExcluded(&excluded, u.Fields)

@@ -129,3 +129,14 @@ func Withheld(c lifecycle.Cluster, machine string) (namespaces []string) {
 func ZoneOf(machine *lifecycle.Object) string {
 	return machine.Fields.String("spec.labels." + sched.LabelZone)
 }
+
+// Labels returns the labels by which a machine is chosen for a pod: those that people have set, and [sched.LabelArch]. A namespace's
+// selector does not see that one, since it guards secrets, and a machine reports its processor itself.
+func Labels(machine *lifecycle.Object) map[string]string {
+	labels := map[string]string{}
+	if arch := machine.Select("status.architecture").String("status.architecture"); arch != "" {
+		labels[sched.LabelArch] = arch
+	}
+	maps.Copy(labels, machine.Fields.Map("spec.labels"))
+	return labels
+}

@@ -2,13 +2,13 @@ package volume
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -156,8 +156,7 @@ func (g *group) suits(machine string) bool {
 		if !ok || u.Pod.Deleted {
 			continue
 		}
-		labels := maps.Collect(fields.MachineSpec(m.Fields).Labels().All())
-		if (sched.Machine{Name: machine, Labels: labels}).Mismatch(u.Require, u.Exclude) != "" {
+		if (sched.Machine{Name: machine, Labels: selector.Labels(m)}).Mismatch(u.Require, u.Exclude) != "" {
 			return false
 		}
 	}
