@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	containerd "github.com/containerd/containerd/v2/client"
@@ -13,7 +14,7 @@ import (
 
 // A session is killed in rounds. The pause between them lets parents collect their children.
 const (
-	sessionRounds = 20
+	sessionRounds = 200
 	sessionPause  = 10 * time.Millisecond
 )
 
@@ -26,30 +27,58 @@ type sessionMember struct {
 // killSession kills a command and the processes that it has started. The OCI runtime makes each command the leader of a
 // session. first is the container's first process.
 //
-// Children die before their parents. An orphan would stay a zombie, and count against the container's limit, since few
-// first processes collect orphans. In the last round, parents die too.
+// All are stopped before any is killed, so that none acts on the end of another: a shell would run its next command, and the reader of a
+// pipe would take a part for the whole. Children then die before their parents, which collect them (zombies.go).
+// In the last round, all die.
 func killSession(leader, first uint32) {
 	if !isVisible(leader, first) {
 		return
 	}
 
+	_ = unix.Kill(-int(leader), unix.SIGSTOP) // most sessions have only this group
+	stopped, collecting := map[int]bool{}, map[int]bool{}
 	for round := 1; round <= sessionRounds; round++ {
 		members := membersOf(leader)
-		if len(members) == 0 {
+		living := slices.DeleteFunc(slices.Clone(members), func(m sessionMember) bool { return m.zombie })
+		if len(living) == 0 {
 			return
 		}
 
-		isParent := map[int]bool{}
-		for _, m := range members {
-			isParent[m.parent] = true
-		}
-		for _, m := range members {
-			if !m.zombie && (!isParent[m.pid] || round == sessionRounds) {
+		allStopped := stopMembers(living, stopped)
+		for _, m := range living {
+			children := childrenOf(m.pid, members)
+			switch {
+			case round == sessionRounds, allStopped && len(children) == 0:
 				_ = unix.Kill(m.pid, unix.SIGKILL) // it may have ended
+			case allStopped && len(childrenOf(m.pid, living)) == 0 && !collecting[m.pid]:
+				collecting[m.pid] = true
+				go collectAndKill(m.pid, children) // it ends with the process
 			}
 		}
 		time.Sleep(sessionPause)
 	}
+}
+
+// stopMembers stops the processes that are not in stopped, and adds them. It reports whether there were none. Otherwise one of them may
+// have started a child meanwhile.
+func stopMembers(members []sessionMember, stopped map[int]bool) (allStopped bool) {
+	before := len(stopped)
+	for _, m := range members {
+		if !stopped[m.pid] {
+			stopped[m.pid] = true
+			_ = unix.Kill(m.pid, unix.SIGSTOP) // it may have ended
+		}
+	}
+	return len(stopped) == before
+}
+
+func childrenOf(parent int, members []sessionMember) (pids []int) {
+	for _, m := range members {
+		if m.parent == parent {
+			pids = append(pids, m.pid)
+		}
+	}
+	return pids
 }
 
 // signalGroup sends a signal to a command's process group, as a terminal does: a shell acts on a signal only after its
