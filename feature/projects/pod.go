@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -71,9 +72,9 @@ func (p podState) stopTime() time.Duration {
 		return 0
 	}
 
-	grace := p.Object.Fields.Duration("spec.stop.grace")
+	longest := grace.StopTime(p.Object.Fields)
 	if before, err := p.Folded.SpecAt(p.Folded.Previous()...); err == nil { // an old container stops with its own
-		grace = max(grace, api.Fields(before).Duration("spec.stop.grace"))
+		longest = max(longest, grace.StopTime(before))
 	}
-	return 2 * grace // one for open requests, and one for the exit
+	return longest
 }

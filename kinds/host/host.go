@@ -120,9 +120,11 @@ type ContainerSpec struct {
 	ReservedCPU, ReservedMemory int64
 	// MaxRestarts limits the restarts after failures with RestartOnFailure; 0: no limit.
 	MaxRestarts uint32
-	// PostStart runs after each start, and Ensure waits for it. A failure counts as an exit. PreStop runs before the stop signal,
-	// within the grace.
+	// PostStart runs after each start, and Ensure waits for it. A failure counts as an exit, unless they have succeeded at an
+	// earlier start with this spec. PreStop runs before the stop signal and its grace.
 	PostStart, PreStop []Hook
+	// WasRunning means that the container ran when it was last seen. If this machine does not know it, it was lost with another one.
+	WasRunning bool
 }
 
 // Mount binds a directory of the machine into a container.

@@ -106,6 +106,9 @@ func returnToCompleted(ctx context.Context, h host.Host, in lifecycle.Inputs, r 
 // ensureContainers makes the containers run with their mounts and their lease, and releases what only earlier ones used.
 func ensureContainers(ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
 	specs := containerSpecs(r)
+	for i, s := range specs {
+		specs[i].WasRunning = containerStatuses(in.Previous).Get(s.Name).HasPID()
+	}
 	dirs, err := addVolumes(ctx, h, in, r, specs)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/lifecycle/finding"
 )
@@ -209,7 +210,7 @@ func awaitsOldContainers(s *lifecycle.Scene, of lifecycle.Subject, step lifecycl
 		return false
 	}
 	for _, c := range containersOf(o.Fields).All() {
-		if c.PostStart().Len() > 0 { // the step may as well wait for a hook of the new ones
+		if c.PostStart().Len()+c.PreStop().Len() > 0 { // the step may as well wait for a hook
 			return false
 		}
 	}
@@ -232,6 +233,9 @@ func whileUndoing(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSt
 	awaitsPod := strings.HasPrefix(step.For, "pod/")
 	if step.Step == "container" && step.Message == "" && !awaitsPod && step.Code != api.MachineSilent {
 		f.Remedy = finding.Advise("Wait. A program that ignores its stop signal is killed after spec.stop.grace.")
+		if hooks := grace.PreStopTime(o.Fields); hooks > 0 {
+			f.Remedy.Text += " That begins when its preStop hooks have ended, which may take " + api.FormatDuration(hooks) + "."
+		}
 		f = withLastLine(s, o, f)
 	}
 	return f

@@ -107,8 +107,8 @@ var podFields = []api.Field{
 		Doc: "Objects that must be up before the pod's containers start. Running containers are not affected when one of them goes " +
 			"down. A job is up when it has succeeded. A deployment is up once all its pods were ready with its newest revision, and " +
 			"while one is. KIND/NAME means the namespace default; otherwise write KIND/NAMESPACE/NAME. If they are stopped, " +
-			"deleted or drained together with the pod, their pods wait for its end: for twice its stop.grace plus 10s, or plus 3m in a " +
-			"drain. These times add up along a chain, to 10m at most."},
+			"deleted or drained together with the pod, their pods wait for its end: for twice its stop.grace and the time of its preStop " +
+			"hooks, plus 10s, or plus 3m in a drain. These times add up along a chain, to 10m at most."},
 	{Path: whenStarted, Type: api.TypeStrings,
 		Doc: "Those objects of dependsOn that need not be ready. It is enough that one of their pods runs."},
 	{Path: "spec.bindsTo", Type: api.TypeStrings,
@@ -127,8 +127,8 @@ var podFields = []api.Field{
 	{Path: "spec.stop.signal", Type: api.TypeString, Computed: "the image's STOPSIGNAL, or SIGTERM",
 		Doc: "The signal that asks a container to exit."},
 	{Path: "spec.stop.grace", Type: api.TypeDuration, Default: `"10s"`,
-		Doc: "How long a container may take to exit before it is killed, including its preStop hooks. Before those, the open " +
-			"requests of sites get as long again."},
+		Doc: "How long a container may take to exit after its stop signal, before it is killed. Before that signal and the preStop " +
+			"hooks, the open requests of sites get as long again."},
 	{Path: "spec.onLoss", Type: api.TypeString, Enum: []string{LossReplace, LossWait, LossFailover},
 		Computed: "replace, or wait for a pod with volumes",
 		Doc: "What happens when the pod's machine is silent. With replace, the pod runs elsewhere after its grace. With wait, it waits until the machine is back or a person decides. " +

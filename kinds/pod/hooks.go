@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/kinds/host"
 )
 
@@ -22,7 +23,7 @@ const (
 	maxHooks = 4000
 )
 
-var hookFields = slices.Concat(fieldsOfHook(groupPostStart+".*", "1m"), fieldsOfHook(groupPreStop+".*", "the rest of stop.grace"))
+var hookFields = slices.Concat(fieldsOfHook(groupPostStart+".*", "1m"), fieldsOfHook(groupPreStop+".*", "5m"))
 
 func fieldsOfHook(at, timeout string) []api.Field {
 	return []api.Field{
@@ -35,17 +36,19 @@ func fieldsOfHook(at, timeout string) []api.Field {
 		{Path: at + ".env.*", Type: api.TypeString,
 			Doc: "The value of one variable. It may have references, like one of the container."},
 		{Path: at + ".timeout", Type: api.TypeDuration, Computed: timeout,
-			Doc: "How long the command may run. It is then killed, and has failed."},
+			Doc: "How long the command may run. It is then killed with all that it has started, and has failed."},
 	}
 }
 
 var hookGroups = slices.Concat(
 	groupsOfHooks(groupPostStart, "Commands that run in the container after each start, also after a sleep, in the order of their "+
-		"names. The pod is not ready, and its probes don't begin, until all have succeeded. If one fails, the container is stopped, "+
-		"and counts as crashed. All run again if an edit or a restart of the peer interrupts one. A change restarts the container."),
+		"names. The pod is not ready, and its probes don't begin, until they have ended. If one fails, the container is stopped, and "+
+		"counts as crashed. Once they have succeeded, a failure after a crash, a reboot, a failover, a sleep or a rollback is "+
+		"only the warning HookFailed. All run again if an edit or a restart of the peer interrupts one. A change restarts the container."),
 	groupsOfHooks(groupPreStop, "Commands that run in the container before its stop signal, also before a sleep, in the order of "+
-		"their names. They count against stop.grace, of which they leave the program 2s, or half if that is less. If one fails, the "+
-		"signal follows at once. They don't run if the container exits by itself or is killed. All run again if an edit or a restart "+
+		"their names. The whole stop.grace follows. At a shutdown they leave the program its grace, or half of the remaining time if "+
+		"that is less. They end with the pod's lease. If one fails, the signal follows at once, with the warning HookFailed. They "+
+		"don't run if the container exits by itself or is killed. All run again, in the rest of their time, if an edit or a restart "+
 		"of the peer interrupts one. A change restarts the container only if it concerns a reference."),
 )
 
@@ -69,7 +72,7 @@ type hookView interface {
 
 // hooksOf returns the hooks of a container for the runtime, in their order.
 func hooksOf(c containerView) (postStart, preStop []host.Hook) {
-	return convertHooks(c.PostStart().All(), postStartTimeout), convertHooks(c.PreStop().All(), maxGrace)
+	return convertHooks(c.PostStart().All(), postStartTimeout), convertHooks(c.PreStop().All(), grace.PreStopTimeout)
 }
 
 func convertHooks[V hookView](all iter.Seq2[string, V], timeout time.Duration) (list []host.Hook) {
@@ -87,10 +90,6 @@ func convertHooks[V hookView](all iter.Seq2[string, V], timeout time.Duration) (
 func hookRules(f api.Fields, container string, add api.Report) {
 	at := containerPath(container)
 	postStart, preStop := hooksOf(containersOf(f).Get(container))
-	if stop := fields.PodSpec(f).Stop(); len(preStop) > 0 && stop.HasGrace() && stop.Grace() == 0 {
-		add(at+".preStop", "hooks run within spec.stop.grace, which is 0s; raise it")
-	}
-
 	momentRules(f, at+".postStart", postStart, add)
 	momentRules(f, at+".preStop", preStop, add)
 }

@@ -23,7 +23,7 @@ func TestHooksReachTheRuntimeInTheOrderOfTheirNames(t *testing.T) {
 	want := []host.Hook{
 		{Name: "a", Command: []string{"first"}, User: "root", WorkDir: "/srv", Timeout: time.Minute},
 		{Name: "b", Command: []string{"second"}, Env: []string{"A=1"}, Timeout: 5 * time.Second},
-		{Name: "c", Command: []string{"last"}, Timeout: maxGrace},
+		{Name: "c", Command: []string{"last"}, Timeout: 5 * time.Minute},
 	}
 	if !reflect.DeepEqual(spec.PostStart, want[:2]) || !reflect.DeepEqual(spec.PreStop, want[2:]) {
 		t.Errorf("got %+v and %+v, want %+v", spec.PostStart, spec.PreStop, want)
@@ -34,7 +34,6 @@ func TestMistakesInAHookGetARemedy(t *testing.T) {
 	const start, stop = "spec.containers.app.postStart.a.", "spec.containers.app.preStop.a."
 	for want, f := range map[string]api.Fields{
 		"the list is empty":    {start + "command": "[]"},
-		"which is 0s":          {stop + "command": api.List("x"), "spec.stop.grace": `"0s"`},
 		"mount a script":       {stop + "command": api.List(strings.Repeat("&", maxHooks/5))},
 		"name an object":       {start + "env.A": api.Str("${secret/db}")},
 		"not an absolute path": {stop + "workdir": `"srv"`},

@@ -19,6 +19,7 @@ const (
 	CPUBound              = "CPUBound"
 	FileNotOpened         = "FileNotOpened"
 	ForksFail             = "ForksFail"
+	HookFailed            = "HookFailed"
 	InitSlow              = "InitSlow"
 	InodesExhausted       = "InodesExhausted"
 	MemoryThrashing       = "MemoryThrashing"

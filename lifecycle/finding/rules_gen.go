@@ -12,6 +12,7 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"ForksFail", "A container could not start a process or thread in the last 5 minutes, or is still at that limit. A cause of failures."}},
 	{"Pod", Doc{"ContainerSuspended", "A container is frozen, or a signal has stopped its main process. That is critical if it is the pod's only one."}},
 	{"Pod", Doc{"MountHidesFiles", "A config, secret or tmpfs hides files of the image, or a volume has older versions of them. Only `why` shows that."}},
+	{"Pod", Doc{"HookFailed", "A preStop hook has failed or was killed, or a postStart hook after a crash. It lasts 24 hours, or until the hooks succeed there."}},
 	{"Pod", Doc{"InitSlow", "`why` quotes the last line of an init container that has run for a minute."}},
 	{"Pod", Doc{"ProcessOOMKilled", "The kernel killed a process of a running container for lack of memory. The warning ends 5 minutes later."}},
 	{"Pod", Doc{"LeaseLapsed", "In the last 24 hours, a pod was frozen because its lease had run out. Only `why` shows that, with the count on its machine."}},

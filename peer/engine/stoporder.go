@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"starling.dev/starling/kinds/grace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
@@ -24,7 +25,7 @@ type stopOrder struct {
 type workload struct {
 	pods     []*lifecycle.Object
 	required []string      // by any of the pods, as written
-	grace    time.Duration // the longest
+	stopTime time.Duration // the longest
 	users    []*workload   // that require it, without cycles
 }
 
@@ -67,7 +68,7 @@ func (o *stopOrder) add(p *lifecycle.Object) {
 	}
 
 	w.pods = append(w.pods, p)
-	w.grace = max(w.grace, p.Fields.Duration("spec.stop.grace"))
+	w.stopTime = max(w.stopTime, grace.StopTime(p.Fields))
 	for _, name := range pod.Required(p.Fields) {
 		if !slices.Contains(w.required, name) {
 			w.required = append(w.required, name)
@@ -124,8 +125,7 @@ func (o stopOrder) Before(p *lifecycle.Object) iter.Seq[*lifecycle.Object] {
 	}
 }
 
-// Patience returns how long the pods before a pod may take. Each link of the longest chain gets the slack, and its grace twice:
-// once for its open requests, and once after its signal.
+// Patience returns how long the pods before a pod may take. Each link of the longest chain gets the slack, and its [grace.StopTime].
 func (o stopOrder) Patience(p *lifecycle.Object, slack time.Duration) (longest time.Duration) {
 	known := map[*workload]time.Duration{}
 	for other := range o.Before(p) {
@@ -143,6 +143,6 @@ func (w *workload) endsWithin(slack time.Duration, known map[*workload]time.Dura
 	for _, user := range w.users {
 		wait = max(wait, user.endsWithin(slack, known))
 	}
-	known[w] = wait + 2*w.grace + slack
+	known[w] = wait + w.stopTime + slack
 	return known[w]
 }

@@ -100,6 +100,7 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 	d := decide(specHash(pod, spec), policyOf(spec), have).excusing(pod.Worked)
 	next := d.keep
 	if next == nil {
+		d.passedSpec = passedBefore(pod, spec, have)
 		next, err = c.create(ctx, pod, spec, c.nextGeneration(pod.ID, spec.Name, have), d)
 		if err != nil {
 			return nil, err

@@ -72,6 +72,8 @@ func (c *Containers) create(
 		PostStartDue: len(spec.PostStart) > 0,
 		PreStop:      spec.PreStop,
 		Phase:        phaseCreated,
+
+		PostStartPassed: d.passedSpec,
 	}
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
 		return nil, fmt.Errorf("make the container's log directory: %w", err)

@@ -27,6 +27,8 @@ type decision struct {
 	// follows is the exit that makes a new generation necessary, or nil. recycled means that it came after the container's work.
 	follows  *host.Exit
 	recycled bool
+	// passedSpec is [record.PostStartPassed] for a new generation.
+	passedSpec string
 	// retire lists the generations to stop and remove, newest first. They stop only once
 	// the successor is ready to start.
 	retire []record

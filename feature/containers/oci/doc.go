@@ -33,6 +33,7 @@
 // # Hooks
 //
 // Commands run in a container after its start and before its stop signal (hooks.go). Labels hold them, since a stop has no spec.
+// A command that is killed runs nothing further (session.go). Failures that no step reports are kept for a finding (hookfailures.go).
 //
 // # Shims
 //

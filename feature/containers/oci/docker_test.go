@@ -47,7 +47,7 @@ func TestKilledCheckLeavesNoProcess(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(f.ctx)
 	defer cancel()
-	check := ExecSpec{Args: []string{"/bin/probe", "nest", "2"}, Stdout: onOutput(cancel), KillChildren: true}
+	check := ExecSpec{Args: []string{"/bin/probe", "nest", "2"}, Stdout: onOutput(cancel)}
 	if _, err := f.Exec(ctx, f.pod.ID, "app", check); err == nil {
 		t.Fatal("the command has ended by itself")
 	}

@@ -32,13 +32,10 @@ type ExecSpec struct {
 	// Resize delivers the terminal's size, at the start and after each change; may be nil.
 	Resize <-chan TerminalSize
 	// Signals delivers the names of signals for the command's process group; may be nil, and is never closed.
-	// The first one sets KillChildren.
 	Signals <-chan string
 	// User, as USER or USER:GROUP, and WorkDir replace the container's. Env adds variables, as NAME=value. All are optional.
 	User, WorkDir string
 	Env           []string
-	// KillChildren makes the end of the context also kill the processes that the command has started.
-	KillChildren bool
 }
 
 // TerminalSize is a terminal's size in characters.
@@ -51,8 +48,9 @@ var ErrNotRunning = errors.New("the container is not running")
 // that it left behind may keep the pipes open.
 const outputPatience = 2 * time.Second
 
-// Exec runs a command in a container's namespaces and limits, and returns its exit code. It
-// kills the command when ctx ends. In a pod that its guard has frozen, it returns [ErrNotRunning].
+// Exec runs a command in a container's namespaces and limits, and returns its exit code. When ctx ends, it
+// kills the command with all that it has started. One with a terminal that has got no signal is killed alone, which hangs up the
+// terminal, so that `nohup` works. In a pod that its guard has frozen, it returns [ErrNotRunning].
 func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec) (uint32, error) {
 	// The start would hang until the thaw or the kill.
 	if readFreezes(deadlineFile(r.cfg.Namespace, podID)).IsFrozen() {
@@ -109,8 +107,8 @@ func execIn(inside context.Context, r *Runtime, task containerd.Task, id, contai
 	if err := process.Start(starting); err != nil {
 		return 0, r.execFailure(container, e, err)
 	}
-	code, err := r.attend(inside, task, process, &e, stdin, ended)
-	if err != nil && e.KillChildren {
+	code, signalled, err := r.attend(inside, task, process, e, stdin, ended)
+	if err != nil && (signalled || !e.TTY) {
 		killSession(process.Pid(), task.Pid())
 	}
 	return code, err
@@ -177,10 +175,10 @@ func execIO(e ExecSpec, stdin *stdinReader, pipes string) cio.Creator {
 	return cio.NewCreator(func(s *cio.Streams) { *s = streams })
 }
 
-// attend serves a started command until it ends, and returns its exit code. After a signal, it sets e.KillChildren.
+// attend serves a started command until it ends, and returns its exit code, and whether it has got a signal.
 func (r *Runtime) attend(
-	ctx context.Context, task containerd.Task, process containerd.Process, e *ExecSpec, stdin *stdinReader, ended <-chan containerd.ExitStatus,
-) (uint32, error) {
+	ctx context.Context, task containerd.Task, process containerd.Process, e ExecSpec, stdin *stdinReader, ended <-chan containerd.ExitStatus,
+) (code uint32, signalled bool, err error) {
 	stdinEnded := stdin.ended
 	for {
 		select {
@@ -196,19 +194,19 @@ func (r *Runtime) attend(
 				r.cfg.Logger.Debug("can't resize a command's terminal", "error", err)
 			}
 		case name := <-e.Signals:
-			e.KillChildren = true
+			signalled = true
 			if err := signalGroup(ctx, process, task.Pid(), stopSignal(name)); err != nil {
 				r.cfg.Logger.Debug("can't send a signal to a command", "error", err)
 			}
 		case exit := <-ended:
 			if err := ctx.Err(); err != nil {
-				return 0, err
+				return 0, signalled, err
 			}
 			if err := exit.Error(); err != nil {
-				return 0, r.explain(fmt.Errorf("wait for a command: %w", err))
+				return 0, signalled, r.explain(fmt.Errorf("wait for a command: %w", err))
 			}
 			awaitOutput(process.IO())
-			return exit.ExitCode(), nil
+			return exit.ExitCode(), signalled, nil
 		}
 	}
 }

@@ -1,12 +1,15 @@
 package oci
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	tasksapi "github.com/containerd/containerd/api/services/tasks/v1"
@@ -28,17 +31,19 @@ const (
 	hookProcess = "hook"
 	// exitNotice is how much later than its hook a container may be seen to end, if its end has killed the hook.
 	exitNotice = time.Second
-	// signalReserve is the part of a grace that hooks leave to the program, unless that is more than half.
-	signalReserve = 2 * time.Second
 )
 
 // hookFailure is the error of a hook that is at fault itself, unlike one that the machine could not run.
 type hookFailure struct {
-	message string
-	code    uint32 // never 0
+	moment, hook, container string
+	// problem continues the hook's name. detail may follow it, and may quote the hook's command.
+	problem, detail string
+	code            uint32 // never 0
 }
 
-func (f *hookFailure) Error() string { return f.message }
+func (f *hookFailure) Error() string {
+	return fmt.Sprintf("the %s hook %s of container %s %s%s", f.moment, f.hook, f.container, f.problem, f.detail)
+}
 
 // runHooks runs the hooks of a moment, postStart or preStop, one after the other until one fails. Their output, and a line about a
 // failure, go to the container's log.
@@ -51,7 +56,7 @@ func runHooks(ctx context.Context, r *Runtime, task containerd.Task, rec record,
 	for _, h := range hooks {
 		err := runHook(ctx, r, task, rec, h, log)
 		if failure, ok := errors.AsType[*hookFailure](err); ok {
-			failure.message = fmt.Sprintf("the %s hook %s of container %s %s", moment, h.Name, rec.Container, failure.message)
+			failure.moment, failure.hook, failure.container = moment, h.Name, rec.Container
 			fmt.Fprintf(log, "starling: %s\n", failure)
 		}
 		if err != nil {
@@ -61,13 +66,22 @@ func runHooks(ctx context.Context, r *Runtime, task containerd.Task, rec record,
 	return nil
 }
 
+// noteHooks records for [Runtime.HookFailures] how the hooks of a moment have ended. failure is nil after a success.
+func noteHooks(r *Runtime, rec record, moment string, failure *hookFailure) {
+	place := HookPlace{Namespace: rec.PodNamespace, Pod: rec.PodName, Container: rec.Container, Moment: moment}
+	if err := r.hookFailures.note(place, failure); err != nil {
+		r.cfg.Logger.Warn("can't record the result of a hook", "pod", rec.PodName, "error", err)
+	}
+}
+
 // runHook returns a *hookFailure if the hook fails, or if a deadline ends it with the cause errHookLate.
 func runHook(ctx context.Context, r *Runtime, task containerd.Task, rec record, h host.Hook, log io.Writer) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, h.Timeout, errHookLate)
 	defer cancel()
-	began := time.Now()
+	limit, _ := ctx.Deadline()
+	allowed := max(time.Until(limit), 0).Round(time.Second)
 	code, err := execIn(ctx, r, task, hookProcess, rec.Container, ExecSpec{
-		Args: h.Command, User: h.User, WorkDir: h.WorkDir, Env: h.Env, Stdout: log, Stderr: log, KillChildren: true,
+		Args: h.Command, User: h.User, WorkDir: h.WorkDir, Env: h.Env, Stdout: log, Stderr: log,
 	})
 
 	known, isKnown := errors.AsType[*lifecycle.Error](err)
@@ -75,17 +89,17 @@ func runHook(ctx context.Context, r *Runtime, task containerd.Task, rec record, 
 	case err == nil && code == 0:
 		return nil
 	case err == nil:
-		return &hookFailure{fmt.Sprintf("exited with code %d", code), code}
+		return &hookFailure{problem: fmt.Sprintf("exited with code %d", code), code: code}
 	case errors.Is(context.Cause(ctx), errHookLate):
-		return &hookFailure{"was killed, since it had not ended after " + api.FormatDuration(time.Since(began).Round(time.Second)), 1}
+		return &hookFailure{problem: "was killed, since it had not ended after " + api.FormatDuration(allowed), code: 1}
 	case ctx.Err() != nil, isKnown && known.Code == api.RuntimeUnavailable:
 		return err
 	}
 
 	if _, reason, isRuntimes := strings.Cut(err.Error(), "unable to start container process: "); isRuntimes {
-		return &hookFailure{"can't start: " + plainReason(reason), 1}
+		return &hookFailure{problem: "can't start", detail: ": " + plainReason(reason), code: 1}
 	}
-	return &hookFailure{"can't start: " + err.Error(), 1}
+	return &hookFailure{problem: "can't start", detail: ": " + err.Error(), code: 1}
 }
 
 var errHookLate = errors.New("the hook's time is over")
@@ -105,8 +119,8 @@ func endLeftoverHook(ctx context.Context, r *Runtime, task containerd.Task) {
 	}
 }
 
-// finishStart runs the hooks of a running generation if they are due, and returns its status. If one fails, it stops the container,
-// and records that as an exit. So the restart policy applies, and a job's container never starts twice.
+// finishStart runs the hooks of a running generation if they are due, and returns its status. If one that must succeed fails, it stops
+// the container, and records that as an exit. So the restart policy applies, and a job's container never starts twice.
 func finishStart(ctx context.Context, r *Runtime, rec record, restart restartPolicy) (*host.ContainerStatus, error) {
 	if !rec.PostStartDue || rec.Phase != phaseRunning {
 		return statusOf(rec), nil
@@ -119,6 +133,9 @@ func finishStart(ctx context.Context, r *Runtime, rec record, restart restartPol
 	reason := "a postStart hook of container " + rec.Container + " has failed" // in an attempt that could not finish the stop
 	if rec.Exit == nil {
 		err := runPostStart(ctx, r, task, rec)
+		if errors.Is(err, errEndedInHook) {
+			return statusOf(rec), nil // the exit is reported as usual, and the hooks have not passed
+		}
 		if err == nil {
 			return statusOf(rec), r.setLabels(ctx, rec.ID, map[string]string{labelPostStartDue: ""})
 		}
@@ -127,15 +144,15 @@ func finishStart(ctx context.Context, r *Runtime, rec record, restart restartPol
 			return nil, err
 		}
 
-		reason, rec.Exit = failure.message, &exitLabel{Code: failure.code, At: now()}
+		reason, rec.Exit = failure.Error(), &exitLabel{Code: failure.code, At: now()}
 		exit, _ := json.Marshal(rec.Exit) // a plain struct
 		if err := r.setLabels(ctx, rec.ID, map[string]string{labelExit: string(exit)}); err != nil {
 			return nil, err
 		}
 	}
 
-	defer countGraceAsProgress(ctx, rec.Stop.Grace)()
 	rec.PreStop = nil // it has never finished its start
+	defer countStopAsProgress(ctx, rec)()
 	if err := endTask(ctx, r, task, &rec); err != nil && !errdefs.IsNotFound(err) {
 		return nil, errors.Join(fmt.Errorf("stop container %s: %w", rec.ID, err), noteSignal(ctx, r, rec))
 	}
@@ -147,13 +164,41 @@ func finishStart(ctx context.Context, r *Runtime, rec record, restart restartPol
 	return nil, imagestore.NewFault(api.ContainerExited, nil, "%s, so the container was stopped", reason)
 }
 
-// runPostStart ignores the failure of a hook if the container has ended meanwhile. That exit is reported as usual.
+var errEndedInHook = errors.New("the container has ended during its hook")
+
+// runPostStart returns errEndedInHook in place of a failure if the container has ended meanwhile. It only records the failure of hooks
+// that have passed at an earlier start: they may work only once, and must not keep the container down.
 func runPostStart(ctx context.Context, r *Runtime, task containerd.Task, rec record) error {
 	err := runHooks(ctx, r, task, rec, "postStart", rec.PostStart)
-	if _, failed := errors.AsType[*hookFailure](err); failed && endsSoon(ctx, task) {
+	failure, failed := errors.AsType[*hookFailure](err)
+	switch {
+	case failed && endsSoon(ctx, task):
+		return errEndedInHook
+	case err == nil, failed && rec.passedSpec() == rec.SpecHash:
+		noteHooks(r, rec, "postStart", failure)
 		return nil
 	}
 	return err
+}
+
+// passedSpec returns the hash of the last spec whose postStart hooks have succeeded, in this generation or an earlier one, or "".
+func (r record) passedSpec() string {
+	if len(r.PostStart) > 0 && !r.PostStartDue {
+		return r.SpecHash
+	}
+	return r.PostStartPassed
+}
+
+// passedBefore returns the [record.passedSpec] that a container's next generation inherits. It outlasts a failed edit, so that the
+// hooks can't fail its rollback.
+func passedBefore(pod host.PodSandbox, spec host.ContainerSpec, have []record) string {
+	if len(have) > 0 {
+		return slices.MaxFunc(have, func(a, b record) int { return cmp.Compare(a.Generation, b.Generation) }).passedSpec()
+	}
+	if spec.WasRunning && len(spec.PostStart) > 0 {
+		return specHash(pod, spec)
+	}
+	return ""
 }
 
 func endsSoon(ctx context.Context, task containerd.Task) bool {
@@ -168,8 +213,8 @@ func endsSoon(ctx context.Context, task containerd.Task) bool {
 	return exit.Error() == nil
 }
 
-// runPreStop runs a generation's hooks before its stop signal, and begins its grace. A hook that fails or hangs does not prevent the
-// stop. If the generation will never run again, labels let the next attempt go on with the same grace.
+// runPreStop runs a generation's hooks before its stop signal. A hook that fails or hangs does not prevent the stop. If the generation
+// will never run again, labels let the next attempt go on with the same limit.
 func runPreStop(ctx context.Context, r *Runtime, task containerd.Task, rec *record) error {
 	if len(rec.PreStop) == 0 {
 		return nil
@@ -188,25 +233,46 @@ func runPreStop(ctx context.Context, r *Runtime, task containerd.Task, rec *reco
 		}
 	}
 
-	hooking, cancel := context.WithTimeoutCause(ctx, rec.PreStopBegan+rec.Stop.Grace-reserveOf(*rec)-BootTime(), errHookLate)
+	if readFreezes(deadlineFile(r.cfg.Namespace, rec.PodID)).IsFrozen() { // the hook's start would hang
+		noteHooks(r, *rec, "preStop", &hookFailure{hook: rec.PreStop[0].Name, problem: "did not run, since the pod's lease had ended"})
+		return note(labelPreStop, "")
+	}
+
+	hooking, cancel := context.WithTimeoutCause(ctx, preStopEnd(*rec)-BootTime(), errHookLate)
 	defer cancel()
 	err := runHooks(hooking, r, task, *rec, "preStop", rec.PreStop)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
+	failure, failed := errors.AsType[*hookFailure](err)
+	endedWithProgram := failed && failure.code == 128+uint32(syscall.SIGKILL) && endsSoon(ctx, task)
+	if endedWithProgram && !wasKilledUnleased(r.cfg.Namespace, rec.PodID, now()) {
+		failure, err = nil, nil // the hook has made the program exit
+	}
 	if err != nil {
 		r.cfg.Logger.Warn("a container stops although its hook has failed", "pod", rec.PodName, "error", err)
+	}
+	if err == nil || failed {
+		noteHooks(r, *rec, "preStop", failure)
 	}
 	return note(labelPreStop, "")
 }
 
-func reserveOf(rec record) time.Duration { return min(signalReserve, rec.Stop.Grace/2) }
-
-// graceEnd returns the [BootTime] at which a generation that has got its stop signal is killed. It has its reserve even if the signal
-// came late, as after a restart of the peer.
-func graceEnd(rec record) time.Duration {
-	if rec.PreStopBegan == 0 {
-		return rec.Signalled + rec.Stop.Grace
+// preStopTime returns how long a generation's preStop hooks may take together.
+func preStopTime(rec record) (sum time.Duration) {
+	for _, h := range rec.PreStop {
+		sum += h.Timeout
 	}
-	return max(rec.PreStopBegan+rec.Stop.Grace, rec.Signalled+reserveOf(rec))
+	return sum
+}
+
+// preStopEnd returns the [BootTime] at which a generation's preStop hooks are killed. At a shutdown, they leave the program its grace, or
+// half of the time if that is less.
+func preStopEnd(rec record) time.Duration {
+	end := rec.PreStopBegan + preStopTime(rec)
+	if rec.KillBy == 0 {
+		return end
+	}
+	return min(end, rec.KillBy-min(rec.Stop.Grace, (rec.KillBy-rec.PreStopBegan)/2))
 }

@@ -4,8 +4,11 @@ package oci
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -161,7 +164,10 @@ func TestAPreStopThatFailsOrHangsStillLeadsToTheSignal(t *testing.T) {
 	for command, want := range map[string]string{"exit 3": "exited with code 3", "nest 1": "was killed"} {
 		f := newFixture(t)
 		spec := app("stubborn")
-		spec.PreStop, f.pod.Stop.Grace = hooks(command, "args unreached"), 3*time.Second
+		spec.PreStop, f.pod.Stop.Grace = hooks(command, "args unreached"), time.Second
+		if want == "was killed" {
+			spec.PreStop[0].Timeout = time.Second
+		}
 		f.ensure(spec)
 		f.await("app", "ignoring")
 
@@ -173,13 +179,17 @@ func TestAPreStopThatFailsOrHangsStillLeadsToTheSignal(t *testing.T) {
 		if _, after, _ := strings.Cut(old, want); !strings.Contains(after, "signalled") || strings.Contains(old, "unreached") {
 			t.Errorf("%s: the log has %q, want %q and then the signal", command, old, want)
 		}
+		if got := f.again().HookFailures(); len(got) != 1 || got[0].Moment != "preStop" || !strings.Contains(got[0].Problem, want) {
+			t.Errorf("%s: the next peer knows the failures %+v, want one with %q", command, got, want)
+		}
 	}
 }
 
-func TestAPreStopKeepsItsGraceAcrossAttempts(t *testing.T) {
+func TestAPreStopKeepsItsLimitAcrossAttempts(t *testing.T) {
 	f := newFixture(t)
 	spec := app("stubborn")
-	spec.PreStop, f.pod.Stop.Grace = hooks("wait"), 6*shortAttempt
+	spec.PreStop, f.pod.Stop.Grace = hooks("wait"), shortAttempt
+	spec.PreStop[0].Timeout = 5 * shortAttempt
 	pid := f.ensure(spec)[0].PID
 	f.await("app", "ignoring")
 
@@ -187,5 +197,82 @@ func TestAPreStopKeepsItsGraceAcrossAttempts(t *testing.T) {
 		if err := f.again().tryToRemove(); attempts == 60 {
 			t.Fatalf("it still runs: %v", err)
 		}
+	}
+}
+
+func TestAPreStopOutlastsTheGraceAndTheWholeGraceFollows(t *testing.T) {
+	for _, grace := range []time.Duration{0, time.Millisecond} {
+		f := newFixture(t)
+		spec := app("stubborn")
+		spec.PreStop, f.pod.Stop.Grace = hooks("tick 3000", "args saved"), grace
+		f.ensure(spec)
+		f.await("app", "ignoring")
+		f.suspend()
+		if got := f.logged("saved", "starling:"); got != "/bin/probe args saved" || len(f.HookFailures()) > 0 {
+			t.Errorf("with a grace of %s, the log has %q, and the failures are %+v", grace, got, f.HookFailures())
+		}
+	}
+}
+
+func TestAKilledCommandRunsNothingFurther(t *testing.T) {
+	f := newFixture(t)
+	pid := f.ensure(app())[0].PID
+
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	script := ExecSpec{Args: []string{"/bin/probe", "steps", "/complete"}, Stdout: onOutput(cancel)}
+	if _, err := f.Exec(ctx, f.pod.ID, "app", script); err == nil {
+		t.Fatal("the command has ended by itself")
+	}
+	if _, err := os.Stat(fmt.Sprintf("/proc/%d/root/complete", pid)); err == nil {
+		t.Error("the command has gone on to its next step")
+	}
+}
+
+func TestAPostStartThatWorksOnlyOnceKeepsNoContainerDown(t *testing.T) {
+	f := newFixture(t)
+	spec := app("wait")
+	spec.PostStart, spec.Mounts = hooks("mkdir /data/uploads"), []host.Mount{{Source: t.TempDir(), Target: "/data"}}
+	runs := func(when string) uint32 {
+		t.Helper()
+		status := f.ensure(spec)[0]
+		if got := f.HookFailures(); status.Exited || !alive(status.PID) || len(got) != 1 || got[0].Problem != "exited with code 1" {
+			t.Fatalf("%s, the container is %+v, and the failures are %+v", when, status, got)
+		}
+		return status.PID
+	}
+	exits := f.watch()
+	crash := func(pid uint32) {
+		if err := syscall.Kill(int(pid), syscall.SIGKILL); err != nil {
+			t.Fatal(err)
+		}
+		f.next(exits)
+	}
+
+	crash(f.ensure(spec)[0].PID)
+	crash(runs("after a crash"))
+	first := runs("after another")
+
+	edited := spec
+	edited.Env = map[string]string{"A": "1"}
+	for range 2 {
+		if _, err := f.Containers().Ensure(f.ctx, f.pod, []host.ContainerSpec{edited}); stepCode(err) != api.ContainerExited {
+			t.Fatalf("an edit gives %v, want a crash", err)
+		}
+	}
+	if runs("after a rollback") == first {
+		t.Error("the edit has not replaced the container")
+	}
+
+	if err := f.Containers().Remove(f.ctx, f.pod.ID); err != nil {
+		t.Fatal(err)
+	}
+	spec.WasRunning = true
+	runs("after a failover")
+
+	spec.PostStart = hooks("args")
+	f.ensure(spec)
+	if len(f.HookFailures()) > 0 {
+		t.Errorf("after a success, the failures are %+v", f.HookFailures())
 	}
 }

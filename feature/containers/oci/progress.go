@@ -22,10 +22,10 @@ func countAsProgress(ctx context.Context) (end func()) {
 	return end
 }
 
-// countGraceAsProgress is like countAsProgress for a stop, which may wait one grace for open requests and one for the exit.
-// A stop that takes longer hangs, and its step times out.
-func countGraceAsProgress(ctx context.Context, grace time.Duration) (end func()) {
-	ctx, end = context.WithTimeout(ctx, 2*grace)
+// countStopAsProgress is like countAsProgress for a stop, which may wait one grace for open requests, then for its hooks, and one grace
+// for the exit. A stop that takes longer hangs, and its step times out.
+func countStopAsProgress(ctx context.Context, rec record) (end func()) {
+	ctx, end = context.WithTimeout(ctx, 2*rec.Stop.Grace+preStopTime(rec))
 	countAsProgress(ctx)
 	return end
 }

@@ -6,19 +6,22 @@ import (
 	"testing/synctest"
 	"time"
 
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/lifecycle"
 )
 
-func TestAStopTimesOutOnlyAfterItsGrace(t *testing.T) {
-	const grace, timeout = 6 * time.Minute, 2 * time.Minute
+func TestAStopTimesOutOnlyAfterItsHooksAndItsGrace(t *testing.T) {
+	const grace, hook, timeout = 6 * time.Minute, 5 * time.Minute, 2 * time.Minute
+	const all = 2*grace + hook
+	rec := record{Stop: host.StopSpec{Grace: grace}, PreStop: []host.Hook{{Timeout: hook}}}
 	synctest.Test(t, func(t *testing.T) {
 		attempt, cancel := context.WithCancel(t.Context())
 		watchdog, began := time.AfterFunc(timeout, cancel), time.Now()
-		defer countGraceAsProgress(lifecycle.OnProgress(attempt, func() { watchdog.Reset(timeout) }), grace)()
+		defer countStopAsProgress(lifecycle.OnProgress(attempt, func() { watchdog.Reset(timeout) }), rec)()
 
 		<-attempt.Done()
-		if took := time.Since(began); took < 2*grace || took > 2*grace+timeout {
-			t.Errorf("the attempt ended after %s, want %s to %s", took, 2*grace, 2*grace+timeout)
+		if took := time.Since(began); took < all || took > all+timeout {
+			t.Errorf("the attempt ended after %s, want %s to %s", took, all, all+timeout)
 		}
 	})
 }

@@ -40,10 +40,11 @@ const (
 	labelStalled    = "starling.dev/stalled"    // RFC 3339, set before it is killed for a stall of the pods
 	labelFirstPID   = "starling.dev/first-pid"  // decimal, set when it is first suspended
 
-	labelPostStart    = "starling.dev/post-start"     // JSON of a list of host.Hook, if it has any
-	labelPostStartDue = "starling.dev/post-start-due" // set until those have succeeded
-	labelPreStop      = "starling.dev/pre-stop"       // like labelPostStart; removed once they have run for its last stop
-	labelPreStopBegan = "starling.dev/pre-stop-began" // a duration, see record.PreStopBegan
+	labelPostStart       = "starling.dev/post-start"        // JSON of a list of host.Hook, if it has any
+	labelPostStartDue    = "starling.dev/post-start-due"    // set until those have succeeded
+	labelPostStartPassed = "starling.dev/post-start-passed" // the last specHash with which they have succeeded before, if any
+	labelPreStop         = "starling.dev/pre-stop"          // like labelPostStart; removed once they have run for its last stop
+	labelPreStopBegan    = "starling.dev/pre-stop-began"    // a duration, see record.PreStopBegan
 )
 
 // phase is the state of a generation's task.
@@ -86,7 +87,9 @@ type record struct {
 
 	PostStart, PreStop []host.Hook
 	PostStartDue       bool
-	PreStopBegan       time.Duration // the [BootTime] at which its grace began with a hook, or 0
+	PostStartPassed    string        // see labelPostStartPassed
+	PreStopBegan       time.Duration // the [BootTime] at which its hooks first began, or 0
+	KillBy             time.Duration // the [BootTime] by which a shutdown needs its end, or 0; no label stores that
 
 	Phase phase
 	PID   uint32
@@ -161,6 +164,9 @@ func (r record) labels() map[string]string {
 	if r.PostStartDue {
 		labels[labelPostStartDue] = "true"
 	}
+	if r.PostStartPassed != "" {
+		labels[labelPostStartPassed] = r.PostStartPassed
+	}
 	return labels
 }
 
@@ -212,6 +218,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 	_ = json.Unmarshal([]byte(labels[labelPostStart]), &r.PostStart) // most have none
 	_ = json.Unmarshal([]byte(labels[labelPreStop]), &r.PreStop)
 	r.PostStartDue = labels[labelPostStartDue] != ""
+	r.PostStartPassed = labels[labelPostStartPassed]
 	r.PreStopBegan, _ = time.ParseDuration(labels[labelPreStopBegan])
 	return r, true
 }

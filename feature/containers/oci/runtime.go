@@ -28,8 +28,9 @@ type Runtime struct {
 	// awaited holds how long the stop of a container has waited for open requests, as a time.Duration by ID.
 	awaited sync.Map
 	// resumed holds a resumption for each container that has been suspended, by ID.
-	resumed  sync.Map
-	overruns overruns
+	resumed      sync.Map
+	overruns     overruns
+	hookFailures hookFailures
 
 	diskLimits diskLimits
 	turns      startTurns
@@ -53,6 +54,7 @@ func New(cfg Config) (*Runtime, error) {
 	images := imagestore.New(client, imagestore.Config{Logger: cfg.Logger, Socket: cfg.Socket, Sources: cfg.Sources})
 	r := &Runtime{cfg: cfg, client: client, images: images, turns: newStartTurns(runtime.NumCPU()), board: newExitBoard()}
 	r.shims = newShimGroups(r)
+	r.hookFailures.file = hookFailuresFile(cfg)
 	return r, nil
 }
 

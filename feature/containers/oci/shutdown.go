@@ -18,7 +18,7 @@ type ShutdownPlan struct {
 	After map[string][]string
 	// SignalBy ends all waits for requests and for other pods. Optional.
 	SignalBy time.Time
-	// KillBy ends each grace. Optional.
+	// KillBy ends each grace, and shortens the hooks before it. Optional.
 	KillBy time.Time
 }
 
@@ -92,7 +92,7 @@ func (p ShutdownPlan) finishRequests(ctx context.Context, r *Runtime, all []reco
 
 func (p ShutdownPlan) end(ctx context.Context, r *Runtime, rec record) error {
 	if !p.KillBy.IsZero() {
-		rec.Stop.Grace = min(rec.Stop.Grace, time.Until(p.KillBy))
+		rec.KillBy = BootTime() + time.Until(p.KillBy)
 	}
 
 	task, err := r.task(ctx, rec.ID)

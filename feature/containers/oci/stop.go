@@ -26,7 +26,7 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 		}
 		return nil
 	}
-	defer countGraceAsProgress(ctx, rec.Stop.Grace)()
+	defer countStopAsProgress(ctx, rec)()
 	if err := r.drain(ctx, rec); err != nil {
 		return err
 	}
@@ -59,9 +59,9 @@ func noteSignal(ctx context.Context, r *Runtime, rec record) error {
 	return r.setLabels(ctx, rec.ID, map[string]string{labelSignalled: rec.Signalled.String()})
 }
 
-// drain prepares a container with a grace period for its stop signal: it gets no new work, and finishes the open requests.
+// drain prepares a container with a grace period or hooks for its stop: it gets no new work, and finishes the open requests.
 func (r *Runtime) drain(ctx context.Context, rec record) error {
-	if rec.Phase != phaseRunning || rec.Stop.Grace == 0 {
+	if rec.Phase != phaseRunning || (rec.Stop.Grace == 0 && len(rec.PreStop) == 0) {
 		return nil
 	}
 
@@ -104,13 +104,15 @@ func endTask(ctx context.Context, r *Runtime, task containerd.Task, rec *record)
 	if err != nil {
 		return err
 	}
+	if rec.Phase == phaseRunning && rec.Signalled == 0 {
+		if err := runPreStop(ctx, r, task, rec); err != nil {
+			return err
+		}
+	}
+
 	grace := time.Duration(0)
 	if rec.Phase == phaseRunning && rec.Stop.Grace > 0 {
 		if rec.Signalled == 0 { // many programs take a second signal as the order to quit at once
-			if err := runPreStop(ctx, r, task, rec); err != nil {
-				return err
-			}
-
 			sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime) // a cancelled call may still deliver it
 			defer cancel()
 			if err := kill(sending, task, stopSignal(cmp.Or(rec.Stop.Signal, rec.ImageSignal)), false); err != nil {
@@ -138,6 +140,12 @@ func endTask(ctx context.Context, r *Runtime, task containerd.Task, rec *record)
 			}
 		}
 	}
+}
+
+// graceEnd returns the [BootTime] at which a generation that has got its stop signal is killed.
+func graceEnd(rec record) time.Duration {
+	end := rec.Signalled + rec.Stop.Grace
+	return min(end, cmp.Or(rec.KillBy, end))
 }
 
 // kill sends a signal. It ignores a process that has ended.
@@ -215,7 +223,7 @@ func (r *Runtime) deleteTask(ctx context.Context, rec record) error {
 func (r *Runtime) discard(rec record) error {
 	ctx, cancel := context.WithTimeout(r.in(context.Background()), cleanupTime)
 	defer cancel()
-	rec.Stop.Grace = 0
+	rec.Stop.Grace, rec.PreStop = 0, nil
 	if err := r.stop(ctx, rec); err != nil {
 		return err
 	}

@@ -230,6 +230,9 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 		if hooking.Err() != nil {
 			return hooking.Err() // it is still suspended, so the next attempt begins again
 		}
+		if errors.Is(err, errEndedInHook) {
+			err = nil // the exit is reported as usual
+		}
 		ctx = hooking // the hooks may have outlasted resumeTime
 	}
 	if err != nil {

@@ -97,7 +97,7 @@ func (r *Runtime) cut(ctx context.Context, rec record) error {
 	if err != nil {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
 	}
-	rec.Stop.Grace = 0
+	rec.Stop.Grace, rec.PreStop = 0, nil
 	if err := endTask(ctx, r, task, &rec); err != nil {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
 	}

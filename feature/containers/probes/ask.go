@@ -106,7 +106,7 @@ func (p *Prober) askGRPC(ctx context.Context, w watch, port uint16) error {
 
 func (p *Prober) askExec(ctx context.Context, w watch, args []string) error {
 	out := &tail{}
-	code, err := p.cfg.Exec(ctx, w.id, w.container, oci.ExecSpec{Args: args, Stdout: out, Stderr: out, KillChildren: true})
+	code, err := p.cfg.Exec(ctx, w.id, w.container, oci.ExecSpec{Args: args, Stdout: out, Stderr: out})
 	if err != nil && p.cannotExec(ctx, err) {
 		return fmt.Errorf("%w: %w", pod.ErrNotAsked, err)
 	}

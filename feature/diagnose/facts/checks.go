@@ -35,6 +35,7 @@ func (c Collectors) Checks() []observe.Check {
 		c.Storage.check("the volumes", time.Minute, readVolume),
 		observe.NewCheck("the shares of pods", 20*time.Second, c.Storage.checkShares),
 		c.Containers.failures(),
+		observe.NewCheck("the hooks of pods", 10*time.Second, c.Containers.checkHooks),
 		observe.NewCheck("the sites", 10*time.Second, c.Traffic.checkSites),
 		observe.NewCheck("the requests of sites", 10*time.Second, c.Traffic.checkRequests),
 		observe.NewCheck("the resolvers", 10*time.Second, c.Traffic.checkResolvers),

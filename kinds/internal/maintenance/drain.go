@@ -39,14 +39,13 @@ func Parks(c lifecycle.Cluster, machine string) bool {
 const LongestStopWait = 10 * time.Minute
 
 // StopTime returns how long the containers of a pod may take to end once they should, or 0 if it has none on a machine that is alive.
-// Its grace counts for its open requests, and again after the signal.
 func StopTime(c lifecycle.Cluster, pod *lifecycle.Object) time.Duration {
 	r := pod.Results["container"]
 	if r.Executor == "" || r.Phase == lifecycle.PhaseUndone || !c.Member(r.Executor).Alive {
 		return 0
 	}
 
-	d := 2 * pod.Fields.Duration("spec.stop.grace")
+	d := grace.StopTime(pod.Fields)
 	if Drained(c, r.Executor) {
 		d += LongestStopWait
 	}

@@ -101,6 +101,12 @@ func Key(parent api.Key, id, suffix string) api.Key {
 	return api.Key{Kind: table.Name, Namespace: parent.Namespace, Name: name + "-" + id[:6] + "-" + suffix}
 }
 
+// MayOwn reports whether [Key] gives a pod's name to a parent, with any suffix.
+func MayOwn(parent api.Key, id, pod string) bool {
+	_, suffix, found := strings.Cut(pod, "-"+id[:6]+"-")
+	return found && Key(parent, id, suffix).Name == pod
+}
+
 // Isolated reports whether at least half of the voters are silent. The others may decide without this machine then.
 func Isolated(c lifecycle.Cluster) bool {
 	alive, silent := 0, 0

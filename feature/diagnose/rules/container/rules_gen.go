@@ -9,6 +9,11 @@ var EndedRules = rules.Set[Ended]{
 	lastOutput,
 }
 
+// HookRules holds the rules over [Hook].
+var HookRules = rules.Set[Hook]{
+	hookFailed,
+}
+
 // SnapshotRules holds the rules over [Snapshot].
 var SnapshotRules = rules.Set[Snapshot]{
 	addressStale,

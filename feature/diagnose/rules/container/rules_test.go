@@ -9,5 +9,6 @@ import (
 func TestRules(t *testing.T) {
 	rulestest.Run(t, SnapshotRules)
 	rulestest.Run(t, EndedRules)
+	rulestest.Run(t, HookRules)
 	rulestest.Run(t, TagRules)
 }

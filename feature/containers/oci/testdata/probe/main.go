@@ -57,11 +57,17 @@ func main() {
 		fork(args)
 	case "nest":
 		nest(args)
+	case "steps":
+		steps(args[0])
 	case "again": // replaces itself for ever
 		panic(syscall.Exec("/bin/probe", os.Args, nil))
 	case "write":
 		if err := os.WriteFile(args[0], []byte(args[1]), 0o644); err != nil {
 			panic(err)
+		}
+	case "mkdir":
+		if os.Mkdir(args[0], 0o755) != nil {
+			os.Exit(1)
 		}
 	case "thrash":
 		thrash(args)
@@ -130,6 +136,17 @@ func nest(args []string) {
 	child := exec.Command("/bin/probe", "nest", strconv.Itoa(depth-1))
 	child.Stdout = os.Stdout
 	child.Run()
+}
+
+// steps acts like a shell script: it makes a directory as soon as its child has ended, in whatever way. The child has its own group.
+func steps(path string) {
+	attributes := &syscall.ProcAttr{Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
+	child, err := syscall.ForkExec("/bin/probe", []string{"/bin/probe", "nest", "1"}, attributes)
+	if err != nil {
+		panic(err)
+	}
+	syscall.Wait4(child, nil, 0, nil)
+	syscall.Mkdir(path, 0o755)
 }
 
 // count writes numbered lines of a given width.
