@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/feature/diagnose/explain"
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/kinds/project/verdict"
 	"starling.dev/starling/peer"
@@ -160,6 +161,24 @@ func TestAPauseKeepsADeployOutOfForceUntilARollback(t *testing.T) {
 	f.after(2, 0, []int{0, 0})
 }
 
+func TestASetupThatEndsWithZeroIsFinished(t *testing.T) {
+	for _, restart := range []string{"never", "on-failure"} {
+		f := emptyProject(t, 7)
+		f.hasTrials, f.oneShot = true, "setup"
+		f.begin(f.leader(), withBuild("setup", "restart: "+restart+",", 0)+withBuild("web", "dependsOn: [deployment/setup],", 0))
+		f.runRounds(2)
+
+		f.wantProblems("a setup with restart: " + restart)
+		says(t, f.why(f.leader(), "deployment/setup"), "notice PodsEnded")
+		for name, want := range map[string]string{"deployment/setup": "completed", "deployment/web": api.TargetReady} {
+			seen, _ := f.leader().core.See(keyOf(t, name))
+			if got := explain.Phase(seen); got != want {
+				t.Errorf("with restart: %s, %s is %q, want %q", restart, name, got, want)
+			}
+		}
+	}
+}
+
 func TestNothingGoesBackAfterAPodHasRunToItsEnd(t *testing.T) {
 	files := func(build int) string {
 		return withBuild("migrate", "labels: {app: migrate}, restart: on-failure, surge: 0, unavailable: 1,", build) + withBuild("web", "", build)
@@ -169,7 +188,7 @@ func TestNothingGoesBackAfterAPodHasRunToItsEnd(t *testing.T) {
 	f.begin(f.leader(), files(0))
 	f.apply(f.leader(), "{kind: Service, name: migrate, spec: {select: {app: migrate}}}")
 	f.runRounds(2)
-	f.wantProblems("a pod that has done its work", "warning deployment/migrate:PodsEnded 0")
+	f.wantProblems("a pod that has done its work")
 
 	f.broken, f.brokenIn = 1, "web"
 	f.begin(f.leader(), files(1))

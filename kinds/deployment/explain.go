@@ -35,7 +35,7 @@ func explainer() lifecycle.Explainer {
 			{Code: imagesDiffer, Means: "Pods with the same spec run different images, because the tag has moved between their starts."},
 			{Code: nameTaken, Means: "A Service has the deployment's name, so the name leads to its pods, and it selects none of these."},
 			{Code: noPods, Means: "The deployment is not stopped, but has no pods, because replicas is 0."},
-			{Code: podsEnded, Means: "All pods of the deployment have ended, and their restart policy does not start them again."},
+			{Code: podsEnded, Means: "All pods of the deployment have ended with 0, and their restart policy does not start them again."},
 			{Code: replicasUnused, Means: "The loop of spec.scaling has set fewer pods than spec.replicas, or has set no number at all."},
 			{Code: rolloutPartial, Means: "A person has rolled the newest revision out to only a part of the pods."},
 			{Code: rolloutPaused, Means: "A person has paused the rollout, so edits don't reach the pods."},
@@ -54,13 +54,19 @@ func explainer() lifecycle.Explainer {
 		Effect:   effect,
 		Supports: supports,
 		Describe: describe,
-		Phase: func(of lifecycle.Subject) string {
-			if trouble := of.Eval.Trouble(); trouble.State == lifecycle.StateBlocked && trouble.Code == api.RolledBack {
-				return "rolled back"
-			}
-			return ""
-		},
+		Phase:    phaseOf,
 	}
+}
+
+func phaseOf(of lifecycle.Subject) string {
+	trouble, status := of.Eval.Trouble(), statusOf(of.Object)
+	switch {
+	case trouble.State == lifecycle.StateBlocked && trouble.Code == api.RolledBack:
+		return "rolled back"
+	case of.Eval.Verdict == lifecycle.Converged && of.Eval.Goal == api.TargetReady && status.Replicas() > 0 && status.Ready() == 0:
+		return "completed" // otherwise it would wait for a pod that serves
+	}
+	return ""
 }
 
 // supports returns a deployment's pods, and the job that its rollout waits for.
@@ -95,9 +101,8 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		f.Remedy = finding.Run("If it should serve, run %s.", fmt.Sprintf("peer scale %s 1", key))
 		f.Intended = true
 	case ended(pods):
-		f.Severity = finding.Warning
 		f.Code, f.Sentence = podsEnded, fmt.Sprintf("all pods of %s have completed, and are not started again", key)
-		f.Remedy = finding.Run("%s shows their output. If the program should keep running, set restart: always; otherwise use a Job.",
+		f.Remedy = finding.Run("%s shows their output. If the program should keep running, set restart: always.",
 			"peer logs "+key.String())
 	default:
 		return list

@@ -124,7 +124,7 @@ func TestWaitEndsIfTheObjectCantGetThere(t *testing.T) {
 	}
 	of("Job", nil).run(t, "wait", "job/web", "--for", "stopped").wantErr(t, exit.Error, "job/web is never stopped")
 	of("Pod", nil).run(t, "wait", "web", "--for", "drained").wantErr(t, exit.Error, "pod/web is never drained")
-	of("Service", nil).run(t, "wait", "service/web", "--for", "completed").wantErr(t, exit.Error, "only jobs and pods do")
+	of("Service", nil).run(t, "wait", "service/web", "--for", "completed").wantErr(t, exit.Error, "only jobs, deployments and pods do")
 	of("Pod", api.Fields{"spec.restart": api.Str("always")}).run(t, "wait", "web", "--for", "completed").
 		wantErr(t, exit.Error, "pod/web never completes", "restart: always")
 }

@@ -26,8 +26,9 @@ or a single pod. The exit code is 0 whatever their states; that of peer status r
   rolled back           its newest revision has failed, so the one before runs
   paused                edits don't reach its pods
   stopping, stopped     it was stopped, or has 0 replicas
-  scheduled, running,   the states of a job
-  completed, failed
+  completed             its pods have ended with 0, and are not started again
+  scheduled, running,   the other states of a job
+  failed
 
 A single pod can also show how it has ended, or that its machine is silent. "with warning" may follow a state.
 URLs come from sites, pools and host ports. A port that is not known to speak HTTP is shown as ADDRESS:PORT; name it

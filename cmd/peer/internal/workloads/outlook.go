@@ -35,8 +35,8 @@ func checkAttainable(state *apiv1.ObjectState, condition string) error {
 		if api.Fields(state.GetObject().GetFields()).String("spec.restart") == "always" {
 			return fmt.Errorf("%s never completes, since it has restart: always; wait for it with --for ready", key)
 		}
-		if !kind.RunsToEnd && !kind.HasContainers {
-			return fmt.Errorf("%s never completes, since only jobs and pods do; wait for it with --for ready", key)
+		if !kind.IsWorkload() {
+			return fmt.Errorf("%s never completes, since only jobs, deployments and pods do; wait for it with --for ready", key)
 		}
 	}
 	return nil

@@ -28,7 +28,8 @@ func isManual(o *apiv1.Object) bool { return api.Fields(o.GetFields()).Bool("spe
 
 // keepsRunning reports whether an app is one that can be stopped and started without repeating finished work.
 func keepsRunning(o *apiv1.Object) bool {
-	return !isJob(o) && !o.GetDeleting() && o.GetPhase() != "completed"
+	isCompletedPod := kinds.Catalog().Table(o.GetKey().GetKind()).HasContainers && o.GetPhase() == "completed"
+	return !isJob(o) && !o.GetDeleting() && !isCompletedPod
 }
 
 func targetOf(o *apiv1.Object) string {
