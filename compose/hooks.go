@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -12,7 +11,7 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-// hooks converts post_start and pre_stop. It reads the service's environment and grace period, so it runs before their conversion.
+// hooks converts post_start and pre_stop. It reads the service's environment and `privileged`, so it runs before their conversion.
 func (s *service) hooks() {
 	s.hooksAt("post_start", "postStart", take(&s.in.PostStart))
 	s.hooksAt("pre_stop", "preStop", take(&s.in.PreStop))
@@ -24,19 +23,26 @@ func (s *service) hooksAt(setting, moment string, list []types.ServiceHook) {
 	scratch := service{conversion: s.conversion, place: s.place, out: api.Fields{}}
 	for i, h := range list {
 		at := fmt.Sprintf("%s%s.hook-%02d.", app, moment, i+1)
-		scratch.set(at+"command", api.List(s.sealWords(hookAt(setting, i), h.Command)...))
-		scratch.set(at+"user", api.Str(strings.Trim(h.User, ":")))
+		scratch.out[at+"command"] = api.List(s.sealWords(hookAt(setting, i), h.Command)...)
+		if user := strings.Trim(h.User, ":"); user != "" {
+			scratch.out[at+"user"] = api.Str(user)
+		}
 		scratch.set(at+"workdir", api.Str(h.WorkingDir))
 		for name, value := range s.ownVariables(h) {
 			variable := entry{s.in.Name, hookAt(setting, i) + "." + name}
 			scratch.out[api.Child(at+"env", name)] = api.Str(s.seal(variable, value, s.vars.words[variable]))
 		}
-		if h.Privileged {
+		for name, value := range h.Environment {
+			if value == nil {
+				s.omit(setting+".environment."+name, "it has no value, so the hook gets that of its container, if there is one")
+			}
+		}
+		if h.Privileged && !s.in.Privileged {
 			s.omit(setting+".privileged", "a hook has the rights of its container")
 		}
 	}
 
-	if problem := s.hookProblem(scratch.out, moment); problem != "" {
+	if problem := hookProblem(scratch.out, moment); problem != "" {
 		s.omit(setting, "%s", problem)
 		return
 	}
@@ -44,16 +50,13 @@ func (s *service) hooksAt(setting, moment string, list []types.ServiceHook) {
 }
 
 // hookProblem returns why a peer would refuse the hooks of a moment, or "".
-func (s *service) hookProblem(hooks api.Fields, moment string) string {
+func hookProblem(hooks api.Fields, moment string) string {
 	if len(hooks) == 0 {
 		return ""
 	}
 
 	spec := hooks.Clone()
 	spec[app+"image"] = api.Str("any")
-	if grace := s.in.StopGracePeriod; grace != nil {
-		spec["spec.stop.grace"] = api.Duration(time.Duration(*grace))
-	}
 	_, problems := kinds.Catalog().Normalize("Pod", spec)
 	for _, problem := range problems {
 		if strings.HasPrefix(problem.Path, app+moment) {

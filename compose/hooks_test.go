@@ -22,7 +22,7 @@ func TestHooksKeepTheirOrderAndSettings(t *testing.T) {
 
 func TestHooksThatAPeerWouldRefuseAreOmitted(t *testing.T) {
 	for _, settings := range []string{
-		`stop_grace_period: 0s, pre_stop: [{command: flush}]`,
+		`pre_stop: [{command: []}]`,
 		`pre_stop: [{command: flush, working_dir: relative}]`,
 		`pre_stop: [{command: ` + strings.Repeat("x", 5000) + `}]`,
 	} {
@@ -30,5 +30,15 @@ func TestHooksThatAPeerWouldRefuseAreOmitted(t *testing.T) {
 		if omitted := fmt.Sprint(p.Omitted); !strings.Contains(omitted, "services.a.pre_stop: ") {
 			t.Errorf("%.50s: it omits %s, want pre_stop", settings, omitted)
 		}
+	}
+}
+
+func TestZeroValuesOfHooksAreConvertedOrNamed(t *testing.T) {
+	const at = "Deployment/a " + app
+	p := converts(t, `a: {image: a, user: "7", stop_grace_period: 0s, privileged: true,
+  pre_stop: [{command: flush, user: "0", privileged: true, environment: [BARE]}], post_start: [{command: x, user: "0:0"}]}`,
+		map[string]string{at + "preStop.hook-01.user": `"0"`, at + "postStart.hook-01.user": `"0:0"`})
+	if omitted := fmt.Sprint(p.Omitted); len(p.Omitted) != 1 || !strings.Contains(omitted, "pre_stop.environment.BARE") {
+		t.Errorf("it omits %s, want only the variable without a value", omitted)
 	}
 }
