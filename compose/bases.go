@@ -9,7 +9,11 @@ import (
 
 // takeImage returns the name of the service's image, which a build may leave to us.
 func (s *service) takeImage() string {
-	return cmp.Or(take(&s.in.Image), "localhost/"+s.Namespace+"-"+nameOf(s.in.Name)+":latest")
+	return cmp.Or(take(&s.in.Image), defaultImage(s.Namespace, s.in.Name))
+}
+
+func defaultImage(namespace, service string) string {
+	return "localhost/" + namespace + "-" + nameOf(service) + ":latest"
 }
 
 // takeBases takes the additional contexts that name other services, and returns the builds of those. They need not be selected.

@@ -69,6 +69,9 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	}
 
 	services, _ := model["services"].(map[string]any)
+	if err := p.expandPreStarts(name, services); err != nil {
+		return err
+	}
 	if len(services) > maxServices {
 		return fmt.Errorf("the project has %d services, and the limit is %d; split it", len(services), maxServices)
 	}

@@ -77,10 +77,14 @@ func (v *variables) markingCasts(casts map[tree.Path]interpolation.Cast) map[tre
 
 	service := tree.NewPath("services", tree.PathMatchAll)
 	postStart, preStop := service.Next("post_start").Next(tree.PathMatchList), service.Next("pre_stop").Next(tree.PathMatchList)
-	for _, at := range []tree.Path{service, postStart, preStop} {
+	preStart := service.Next("pre_start").Next(tree.PathMatchList)
+	for _, at := range []tree.Path{service, preStart, postStart, preStop} {
 		casts[at.Next("environment").Next(tree.PathMatchAll)] = text
 	}
-	for _, at := range []tree.Path{service.Next("entrypoint"), service.Next("command"), postStart.Next("command"), preStop.Next("command")} {
+	for _, at := range []tree.Path{
+		service.Next("entrypoint"), service.Next("command"), preStart.Next("entrypoint"), preStart.Next("command"),
+		postStart.Next("command"), preStop.Next("command"),
+	} {
 		casts[at], casts[at.Next(tree.PathMatchList)] = v.markLine, word
 	}
 	test := service.Next("healthcheck").Next("test")

@@ -52,7 +52,7 @@ func TestPastedTextReadsNothingOfTheComputer(t *testing.T) {
 		"env_file at home":       {with("env_file: ~/other.env"), refused},
 		"optional env_file":      {with("env_file: [{path: other.env, required: false}]"), refused},
 		"label_file":             {with("label_file: DIR/other.env"), refused},
-		"files of a hook":        {with("pre_start: [{command: [a], label_file: [DIR/other.env], env_file: [DIR/other.env]}]"), "pre_start"},
+		"files of a hook":        {with("pre_start: [{command: [a], label_file: [DIR/other.env], env_file: [DIR/other.env]}]"), refused},
 		"include":                {plain + "include: [DIR/compose.yaml]", refused},
 		"include of variables":   {plain + "include: [{env_file: DIR/other.env}]", refused},
 		"a later document":       {plain + "---\ninclude: [compose.yaml]", refused},

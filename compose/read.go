@@ -133,6 +133,7 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 		err = p.loadShared(ctx, o)
 	}
 	if err == nil {
+		o.Without = withPreStarts(p.source, o.Without)
 		c := o.Cluster
 		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, c), p.keepUnrecorded(), p.findRoots(ctx, c)); err != nil {
 			return nil, err // it is no fault of the files
@@ -255,6 +256,7 @@ func (p *conversion) convert(without []string) error {
 	p.unknownProxy = findUnknownProxy(p)
 	omitProxyAliases(p)
 	noteSecretHeaders(p)
+	p.joinInitContainers()
 	p.joinGuests()
 	p.overlapOnVolumes()
 	p.describeServices()
