@@ -39,7 +39,7 @@ func (a answer) String() string {
 // ask runs a command at machine n. The input may be empty.
 func (c *cluster) ask(t testing.TB, n int, input string, args ...string) answer {
 	t.Helper()
-	return c.program(t, input, append([]string{"--socket", c.lab.Socket(n)}, args...)...)
+	return c.program(t, input, append([]string{"--socket", c.lab.Socket(n)}, c.inProject(args...)...)...)
 }
 
 // program runs the program with exactly these arguments.
@@ -58,7 +58,7 @@ func (c *cluster) run(t testing.TB, input string, env []string, args ...string) 
 	cmd.Env = append(cmd.Environ(), env...)
 	a := finish(t, cmd)
 	noteSecrets(args, input, a)
-	return a
+	return answer{c.withoutProject(a.out), c.withoutProject(a.err), a.code}
 }
 
 // limitOf returns how long a command may take.
@@ -97,7 +97,7 @@ func (c *cluster) must(t testing.TB, n int, args ...string) string {
 // apply applies a spec at machine n as a person.
 func (c *cluster) apply(t testing.TB, n int, author, spec string) answer {
 	t.Helper()
-	a := c.run(t, spec, []string{"SUDO_USER=" + author}, "--socket", c.lab.Socket(n), "apply", "-f", "-")
+	a := c.run(t, spec, []string{"SUDO_USER=" + author}, c.inProject("--socket", c.lab.Socket(n), "apply", "-f", "-")...)
 	if a.code != 0 {
 		t.Fatalf("apply at m%d: %v", n, a)
 	}
@@ -164,7 +164,7 @@ func (s seen) step(name string) *apiv1.StepStatus {
 // await watches an object at machine n until a condition holds, and returns the object.
 func (c *cluster) await(t testing.TB, n int, key, what string, met func(seen) bool) seen {
 	t.Helper()
-	k := keyOf(t, key)
+	k := c.key(t, key)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	states, err := c.lab.Client(n).Watch(ctx, &apiv1.WatchRequest{Kind: k.Kind, Namespace: k.Namespace, Name: k.Name})
@@ -245,7 +245,7 @@ func (c *cluster) remove(t testing.TB, keys ...string) {
 		defer cancel()
 		var batch []api.Key
 		for i, key := range keys {
-			batch = append(batch, keyOf(t, key))
+			batch = append(batch, c.key(t, key))
 			if i+1 < len(keys) && keyOf(t, keys[i+1]).Kind == batch[0].Kind {
 				continue
 			}

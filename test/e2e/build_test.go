@@ -4,16 +4,19 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"starling.dev/starling/feature/containers/testimage"
+	"starling.dev/starling/test/compat"
 )
 
 // build provides the program, and the images that the pods run.
@@ -81,13 +84,26 @@ func buildOnce(name, file string, build func(file string) error) error {
 // compile builds the program with a version.
 func compile(ctx context.Context, file, version string) error {
 	return buildOnce("peer-"+version, file, func(file string) error {
-		flags := "-s -w -X main.version=" + version
-		build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", file, "../../cmd/peer")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if printed, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("build the program: %w\n%s", err, printed)
-		}
-		return nil
+		return goBuild(ctx, "-ldflags", "-s -w -X main.version="+version, "-o", file)
 	})
+}
 
+// goBuild builds the program with flags of go build.
+func goBuild(ctx context.Context, flags ...string) error {
+	build := exec.CommandContext(ctx, "go", slices.Concat([]string{"build", "-buildvcs=false"}, flags, []string{"../../cmd/peer"})...)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if printed, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build the program: %w\n%s", err, printed)
+	}
+	return nil
+}
+
+// precompile builds the programs that take minutes, in the order of their first use, so that the tests find their packages in Go's
+// build cache. It takes no lock: scripts/test runs it at the lowest priority, and no test may have to wait for that.
+func precompile(ctx context.Context) error {
+	return errors.Join(
+		compat.Build(ctx, "../..", compat.Latest, os.DevNull),
+		compileRogue(ctx, os.DevNull),
+		compat.Build(ctx, "../..", withoutForks, os.DevNull),
+	)
 }

@@ -34,7 +34,7 @@ func (c *cluster) greetings(t *testing.T, s seen) (out string) {
 // A deployment rolls to a percentage and stays there. Its pods change in place. An abort at any stage restores
 // the previous revision.
 func TestDeploymentRollsAndAborts(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	const key = "deployment/roll"
 	c.remove(t, key)
 	c.deploy(t, "roll", serve)
@@ -48,7 +48,7 @@ func TestDeploymentRollsAndAborts(t *testing.T) {
 	home := machine(0)
 	// The deployment's name leads to its pods, and each pod has one, too.
 	pod := first.status("slots.2.pod")
-	for _, host := range []string{"roll", "roll-1.roll", "roll.default.svc.cluster"} {
+	for _, host := range []string{"roll", "roll-1.roll", "roll." + c.namespace + ".svc.cluster"} {
 		until(t, "an answer from "+host, func() bool {
 			answer := c.ask(t, 1, "", "exec", pod, "--", "/bin/hello", "--get", "http://"+host+":8080/")
 			return strings.HasPrefix(answer.out, "old")
@@ -82,7 +82,7 @@ func (c *cluster) awaitGreetings(t *testing.T, key, want string) {
 // A revision that never becomes ready stops the roll while all pods keep serving. `peer why` names the
 // pod's own fault. If the deployment is deleted, its pods are deleted, too.
 func TestBrokenRollStopsAndIsExplained(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	const key = "deployment/broken"
 	c.remove(t, key)
 	c.deploy(t, "broken", `[--listen, "[::]:8080", --fail-ready]`)

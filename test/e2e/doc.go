@@ -1,6 +1,7 @@
-// Package e2e tests on real machines what the guides promise. Each test starts a new lab: peers in network
+// Package e2e tests on real machines what the guides promise. A test runs in a lab: peers in network
 // namespaces of their own, which run real containers. The tests use the program as people do, and check the kernel
-// where a promise is about processes, addresses or namespaces.
+// where a promise is about processes, addresses or namespaces. Most start a new lab with need. Those that stay within one
+// project call share, and run side by side in a common lab.
 //
 // Start reading at main_test.go, which sets up the lab, and ask_test.go, which runs commands. The tests follow
 // what a user does: pods, edits, history, streams, why. Others cover failures: trouble at the start, joining,

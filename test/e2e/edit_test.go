@@ -23,7 +23,7 @@ func (c *cluster) plan(t *testing.T, n int, spec string) string {
 }
 
 func TestNewArgumentsRestartInPlace(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "inplace")
 	pod := podSpec{name: "inplace", args: serve, cpu: "100m", memory: "32Mi", probes: readyOnceListening}
 	c.apply(t, 3, "alice", pod.String())
@@ -67,7 +67,7 @@ func TestNewArgumentsRestartInPlace(t *testing.T) {
 }
 
 func TestNewImageRestartsInPlace(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "newimage")
 	pod := podSpec{name: "newimage", args: serve}
 	c.apply(t, 1, "alice", pod.String())
@@ -116,7 +116,7 @@ func TestMoreMemoryThanTheMachineHasMovesThePod(t *testing.T) {
 
 // An apply without changes creates no revision, and the plan is empty.
 func TestApplyingTheSameChangesNothing(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "same-again")
 	spec := podSpec{name: "same-again", args: serve}.String()
 	c.apply(t, 1, "alice", spec)
@@ -132,7 +132,7 @@ func TestApplyingTheSameChangesNothing(t *testing.T) {
 
 // One command each restarts, stops and starts a pod.
 func TestRestartAndSwitch(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "switched")
 	c.apply(t, 1, "alice", podSpec{name: "switched", args: serve}.String())
 	first := c.awaitReady(t, 1, "switched")
@@ -164,7 +164,7 @@ func TestRestartAndSwitch(t *testing.T) {
 // specOf returns the spec of an object at machine n, as JSON values by path.
 func (c *cluster) specOf(t *testing.T, n int, key string) map[string]string {
 	t.Helper()
-	k := keyOf(t, key)
+	k := c.key(t, key)
 	got, err := c.lab.Client(n).Get(t.Context(), &apiv1.GetRequest{Kind: k.Kind, Namespace: k.Namespace, Name: k.Name})
 	if err != nil {
 		t.Fatalf("get %s at m%d: %v", key, n, err)

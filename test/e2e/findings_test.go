@@ -106,7 +106,7 @@ func TestWhyNamesACertificateThatVisitorsRefuse(t *testing.T) {
 }
 
 func TestWhyNamesAConfigThatTheProgramWasNotToldOf(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/untold", "config/untold")
 	specs := `{kind: Config, name: untold, spec: {values: {price: old}}}
 ---
@@ -189,7 +189,7 @@ func TestWhyQuotesAFailedJobWithoutItsSecrets(t *testing.T) {
 }
 
 func TestWhyQuotesTheErrorOfAJobThatSucceeds(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "job/swallows", "pod/source")
 	c.apply(t, 1, "alice", `{kind: Pod, name: source, spec: {containers: {app: {image: "`+helloImage+`",
   env: {GREETING: "ERROR no table"}, probes: {readiness: {http: ":8080/ready"}}}}}}`)
@@ -200,7 +200,7 @@ func TestWhyQuotesTheErrorOfAJobThatSucceeds(t *testing.T) {
 }
 
 func TestWhyNamesTheHelperThatKeepsAJobFromEnding(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "job/lingers")
 	const job = `{kind: Job, name: lingers, spec: {containers: {proxy: {image: "` + helloImage + `"},
   app: {image: "` + helloImage + `", args: [--listen=, --exit-after, 0s]}}}}`
@@ -240,7 +240,7 @@ func TestWhyNamesATagThatHasMoved(t *testing.T) {
 }
 
 func TestWhyNamesAProgramThatIgnoresItsStopSignal(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/stubborn")
 	// The program takes SIGHUP as a request to reload.
 	const pod = `{kind: Pod, name: stubborn, spec: {stop: {signal: SIGHUP, grace: 90s},

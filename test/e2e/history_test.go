@@ -13,7 +13,7 @@ import (
 )
 
 func TestRollbackBringsTheExactOldSpecBack(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "back")
 	pod := podSpec{name: "back", args: serve, memory: "32Mi", more: "  labels: {tier: front}\n"}
 	c.apply(t, 1, "alice", pod.String())
@@ -118,7 +118,7 @@ func TestRollbackOfOneObjectNamesTheConfigThatChangedWithIt(t *testing.T) {
 }
 
 func TestRollbackUndeletes(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "undead")
 	c.apply(t, 1, "alice", podSpec{name: "undead", args: serve, memory: "32Mi"}.String())
 	before := c.awaitReady(t, 1, "undead")
@@ -172,7 +172,7 @@ func TestHistoryNamesTheAuthors(t *testing.T) {
 
 // Every machine shows the events of all machines.
 func TestEventsTellWhatLoopsDid(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "eventful")
 	c.apply(t, 1, "alice", podSpec{name: "eventful", args: serve}.String())
 	s := c.awaitReady(t, 3, "eventful")

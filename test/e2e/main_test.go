@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -34,20 +35,32 @@ const (
 // labMemory is the memory that the machines offer. Only m3 has room for a pod of 700Mi.
 const labMemory = "512Mi,512Mi,1Gi"
 
-// cluster is the lab of one test.
+// cluster is the lab of one test, or its part of a shared one.
 type cluster struct {
 	dir  string // directory of the built files
 	peer string // path of the program
 	name string // of the lab
 	lab  *lab.Lab
+
+	namespace string // the test's project in a shared lab; empty in its own
 }
 
-// built has the program and the images, and no lab. TestMain sets it. Tests share nothing else.
+// built has the program and the images, and no lab. TestMain sets it.
 var built *cluster
+
+var onlyPrecompile = flag.Bool("precompile", false, "fill the build cache for the tests, and run none")
 
 func TestMain(m *testing.M) { os.Exit(runAll(m)) }
 
 func runAll(m *testing.M) int {
+	flag.Parse()
+	if *onlyPrecompile {
+		if err := precompile(context.Background()); err != nil {
+			return failed(err)
+		}
+		return 0
+	}
+
 	if os.Geteuid() != 0 {
 		return failed(errors.New("a lab makes network namespaces and runs containers: run this as root"))
 	}
@@ -59,7 +72,7 @@ func runAll(m *testing.M) int {
 	if err := os.Chmod(dir, 0o755); err != nil { // one test runs the program as nobody
 		return failed(err)
 	}
-	unlock, err := lock(filepath.Join(os.TempDir(), "starling-"+labName+".lock"))
+	unlock, err := lockLab(labName)
 	if err != nil {
 		return failed(err)
 	}
@@ -72,15 +85,20 @@ func runAll(m *testing.M) int {
 }
 
 // printLogs prints the end of the peers' logs after a failure.
-func (c *cluster) printLogs() {
+func (c *cluster) printLogs(t testing.TB) {
 	for n := 1; n <= guestNumber; n++ {
 		raw, err := os.ReadFile(c.lab.Log(n))
 		if err != nil {
 			continue // a test prints the log of its guest
 		}
 		lines := strings.Split(strings.TrimSpace(string(raw)), "\n")
-		fmt.Fprintf(os.Stderr, "log of %s:\n%s\n", lab.Name(n), strings.Join(lines[max(0, len(lines)-25):], "\n"))
+		fmt.Fprintf(t.Output(), "log of %s:\n%s\n", lab.Name(n), strings.Join(lines[max(0, len(lines)-25):], "\n"))
 	}
+}
+
+// lockLab waits until no other run of these tests uses a lab.
+func lockLab(name string) (unlock func() error, err error) {
+	return lock(filepath.Join(os.TempDir(), "starling-"+name+".lock"))
 }
 
 // lock waits until no other run of these tests holds the lock of a file.
@@ -104,13 +122,18 @@ func failed(err error) int {
 // searched for the test's secrets, and removed.
 func newLab(t testing.TB, program string, nodes int) (c *cluster, dir string) {
 	t.Helper()
+	c = emptyLab(t, program, nodes)
+	t.Cleanup(func() { c.end(t) })
+	return c, filepath.Join(lab.DataDir, labName)
+}
+
+// emptyLab is like newLab, but the caller ends the lab.
+func emptyLab(t testing.TB, program string, nodes int) *cluster {
+	t.Helper()
 	check(t, built.command(t.Context(), "lab", "down", "--name", labName))
 	l, err := lab.Open(lab.Config{Name: labName, Nodes: nodes, Program: program})
 	check(t, err)
-
-	c = &cluster{dir: built.dir, peer: built.peer, name: labName, lab: l}
-	t.Cleanup(func() { c.end(t) })
-	return c, filepath.Join(lab.DataDir, labName)
+	return &cluster{dir: built.dir, peer: built.peer, name: labName, lab: l}
 }
 
 // end searches the lab for the test's secrets, and removes it.
@@ -118,7 +141,7 @@ func (c *cluster) end(t testing.TB) {
 	c.hides(t, allSecrets()...)
 	secrets.Clear()
 	if t.Failed() {
-		c.printLogs()
+		c.printLogs(t)
 	}
 	check(t, c.lab.Down(context.Background()))
 }
@@ -158,12 +181,17 @@ func (c *cluster) command(ctx context.Context, args ...string) error {
 func need(t testing.TB) *cluster {
 	t.Helper()
 	c, _ := newLab(t, built.peer, machines)
+	c.bootUsual(t)
+	return c
+}
+
+func (c *cluster) bootUsual(t testing.TB) {
+	t.Helper()
 	c.laboratory(t, "up", "--nodes", fmt.Sprint(machines), "--cpu", "2", "--memory", labMemory)
 	c.reopen(t)
 	for n := 1; n <= machines; n++ {
 		c.must(t, n, "image", "load", "-f", c.archive(bothImages))
 	}
-	return c
 }
 
 // takeCores marks a test whose load fills the cores. scripts/test runs such tests one by one, before all others that need root.

@@ -15,7 +15,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os/exec"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -124,29 +124,49 @@ var rogueEdits = []struct{ file, old, new string }{
 }
 
 // compileRogue builds the program with rogueEdits.
-func compileRogue(t *testing.T) string {
-	t.Helper()
-	dir, replaced := t.TempDir(), map[string]string{}
-	for _, edit := range rogueEdits {
+func compileRogue(ctx context.Context, program string) error {
+	dir, err := os.MkdirTemp("", "starling-rogue-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+
+	overlay, err := writeRogueOverlay(dir)
+	if err != nil {
+		return err
+	}
+	return goBuild(ctx, "-ldflags", "-s -w", "-overlay", overlay, "-o", program)
+}
+
+// writeRogueOverlay writes the edited sources into a directory, and returns the file that names them for go build.
+func writeRogueOverlay(dir string) (file string, err error) {
+	replaced := map[string]string{}
+	for i, edit := range rogueEdits {
 		original, err := filepath.Abs(filepath.Join("../..", edit.file))
-		check(t, err)
-		source := string(readFile(t, cmp.Or(replaced[original], original)))
-		if strings.Count(source, edit.old) != 1 {
-			t.Fatalf("%s no longer has %q once; adjust rogueEdits", edit.file, edit.old)
+		if err != nil {
+			return "", err
 		}
-		replaced[original] = writeFile(t, filepath.Join(dir, edit.file), []byte(strings.Replace(source, edit.old, edit.new, 1)))
+		source, err := os.ReadFile(cmp.Or(replaced[original], original))
+		if err != nil {
+			return "", err
+		}
+		if strings.Count(string(source), edit.old) != 1 {
+			return "", fmt.Errorf("%s no longer has %q once; adjust rogueEdits", edit.file, edit.old)
+		}
+
+		replaced[original] = filepath.Join(dir, fmt.Sprint(i, ".go"))
+		edited := strings.Replace(string(source), edit.old, edit.new, 1)
+		if err := os.WriteFile(replaced[original], []byte(edited), 0o600); err != nil {
+			return "", err
+		}
 	}
 
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
-	check(t, err)
-	program := filepath.Join(built.dir, "rogue")
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program,
-		"-overlay", writeFile(t, filepath.Join(dir, "overlay.json"), overlay), "../../cmd/peer")
-	build.Env = append(build.Environ(), "CGO_ENABLED=0")
-	if a := finish(t, build); a.code != 0 {
-		t.Fatal(a)
+	if err != nil {
+		return "", err
 	}
-	return program
+	file = filepath.Join(dir, "overlay.json")
+	return file, os.WriteFile(file, overlay, 0o600)
 }
 
 // reportsOfRogue returns which of m4's reports machine n has.
@@ -182,7 +202,8 @@ func (c *cluster) awaitTunnel(t *testing.T, n int, to string) {
 }
 
 func memberWritesEverything(t *testing.T, c *cluster, _ string) {
-	program := compileRogue(t)
+	program := filepath.Join(built.dir, "rogue")
+	check(t, compileRogue(t.Context(), program))
 	own, manager := c.current(t, 2, "machine/m4"), c.current(t, 2, "machine/m2")
 	address, key := own.status("address"), own.status("wireguard.key")
 	before := c.processes(t)

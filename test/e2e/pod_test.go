@@ -62,7 +62,7 @@ func TestEveryMachineTellsTheSame(t *testing.T) {
 
 // The containers of a pod share its address.
 func TestContainersOfAPodShareItsAddress(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pair")
 	spec := podSpec{name: "pair", args: serve}.String()
 	spec = strings.Replace(spec, "    app:\n", "    helper:\n      image: localhost/hello:2\n      args: [--listen, \"[::]:8081\"]\n      env: {GREETING: psst}\n    app:\n", 1)
@@ -83,7 +83,7 @@ func TestContainersOfAPodShareItsAddress(t *testing.T) {
 
 // Environment, host name and limits in the spec apply to the container.
 func TestContainerGetsWhatItsSpecSays(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "limits")
 	spec := podSpec{name: "limits", args: serve, cpu: "250m", memory: "48Mi", probes: readyOnceListening}.String()
 	spec = strings.Replace(spec, "      args:", "      env: {GREETING: good day}\n      args:", 1)

@@ -17,7 +17,7 @@ func probed(name, args string, probes ...string) string {
 
 // Each type of probe reaches the container, and distinguishes good answers from bad ones.
 func TestReadinessWaitsForItsProbe(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	for _, tt := range []struct{ name, probe, bad, says string }{
 		{"http", `readiness: {http: ":8080/ready", period: 500ms, failures: 2}`, `readiness: {http: ":8080/nosuch", period: 500ms, failures: 2}`,
 			`ready: the readiness probe of container app \(GET :8080/nosuch\) fails: the answer is 404 Not Found`},
@@ -54,7 +54,7 @@ func TestReadinessWaitsForItsProbe(t *testing.T) {
 
 // A failed liveness probe restarts the container in place.
 func TestLivenessRestartsTheContainer(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "alive")
 	c.apply(t, 1, "alice", probed("alive", serve, `liveness: {http: ":8080/", period: 300ms, failures: 2}`))
 	before := c.awaitReady(t, 1, "alive")
@@ -78,7 +78,7 @@ func TestLivenessRestartsTheContainer(t *testing.T) {
 
 // A slow container gets no other probes before its startup probe succeeds.
 func TestStartupHoldsTheOthersBack(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "slow")
 	c.apply(t, 1, "alice", probed("slow", serve,
 		`startup: {http: ":8080/ready", period: 200ms, failures: 100}`, `liveness: {http: ":8080/", period: 200ms, failures: 1}`))
@@ -90,7 +90,7 @@ func TestStartupHoldsTheOthersBack(t *testing.T) {
 
 // Only changes of readiness are written to the log, not the results of probes.
 func TestProbesWriteNothingAtRest(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "quiet")
 	c.apply(t, 1, "alice", probed("quiet", serve, `readiness: {http: ":8080/ready", period: 100ms}`))
 	c.awaitReady(t, 1, "quiet")

@@ -111,7 +111,7 @@ func TestReleasedMachineBoots(t *testing.T) {
 // bootReleased starts a lab on a release's data directories: that of a manager, and that of a member if it has one.
 func bootReleased(t *testing.T, release string) *cluster {
 	const name = "frozen" // a data directory is bound to the name of its lab
-	unlock, err := lock(name)
+	unlock, err := lockLab(name)
 	check(t, err)
 	t.Cleanup(func() { check(t, unlock()) })
 	check(t, built.command(t.Context(), "lab", "down", "--name", name))

@@ -15,7 +15,7 @@ import (
 // Init containers run in order, beside the sidecar. The sidecar ends with the pod's program, or with a failed init
 // container.
 func TestInitContainersAndSidecars(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/ordered", "pod/unprepared", "pod/prepared")
 	c.apply(t, 1, "alice", strings.ReplaceAll(`
 kind: Pod
@@ -75,7 +75,7 @@ spec:
 }
 
 func TestDiskLimit(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/greedy")
 	c.apply(t, 1, "alice", `{kind: Pod, name: greedy, spec: {restart: never, containers: {app: {image: "`+helloImage+`", resources: {disk: 1Mi}}}}}`)
 	c.awaitReady(t, 1, "greedy")

@@ -54,7 +54,7 @@ func TestASleepingPodOutlastsItsPeerAndItsMachine(t *testing.T) {
 }
 
 func TestEditsOfASleepingPod(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "edited")
 	c.apply(t, 1, "alice", sleeper("edited", "", ""))
 	url := urlOf(c.awaitReady(t, 1, "edited"))
@@ -91,7 +91,7 @@ func TestEditsOfASleepingPod(t *testing.T) {
 }
 
 func TestASidecarWakesFirst(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pair")
 	sidecar := fmt.Sprintf(`}, proxy: {image: %[1]q, role: sidecar, args: [--listen, "[::1]:9090"], probes: {readiness: {tcp: 9090}}},
   setup: {image: %[1]q, role: init, args: [--listen, "", --exit-after, 0s]`, helloImage)
@@ -101,7 +101,7 @@ func TestASidecarWakesFirst(t *testing.T) {
 	c.answersAtOnce(t, 1, url, "hello from pair")
 
 	lastStart := func(container string) (at int64) {
-		key := &apiv1.Key{Kind: "Pod", Namespace: "default", Name: "pair"}
+		key := &apiv1.Key{Kind: "Pod", Namespace: c.namespace, Name: "pair"}
 		lines, err := c.lab.Client(1).Logs(t.Context(), &apiv1.LogsRequest{Key: key, Container: container})
 		check(t, err)
 		defer lines.Close()
@@ -119,7 +119,7 @@ func TestASidecarWakesFirst(t *testing.T) {
 }
 
 func TestNoContainerWakesWhileTheProbeOfASidecarFails(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "tunnelled", "exit")
 	c.apply(t, 1, "alice", podSpec{name: "exit"}.String())
 	exit := urlOf(c.awaitReady(t, 1, "exit"))
@@ -144,7 +144,7 @@ func TestNoContainerWakesWhileTheProbeOfASidecarFails(t *testing.T) {
 }
 
 func TestWhyOfAPodThatCannotWake(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "broken")
 	dir := filepath.Join(t.TempDir(), "files")
 	c.shell(t, 2, "mkdir "+dir)
@@ -163,7 +163,7 @@ func TestWhyOfAPodThatCannotWake(t *testing.T) {
 }
 
 func TestAConnectionWaitsForAPodThatIsFallingAsleep(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "stubborn")
 	c.apply(t, 1, "alice", sleeper("stubborn", "", "stop: {signal: SIGHUP, grace: 3s},"))
 	url := urlOf(c.awaitReady(t, 1, "stubborn"))
@@ -176,7 +176,7 @@ func TestAConnectionWaitsForAPodThatIsFallingAsleep(t *testing.T) {
 }
 
 func TestAConnectionWaitsForTheProbeOfAWakingPod(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "slow", "needed")
 	c.apply(t, 1, "alice", podSpec{name: "needed"}.String())
 	probe := fmt.Sprintf("probes: {readiness: {exec: [/bin/hello, --get, %q], failures: 30}}", urlOf(c.awaitReady(t, 1, "needed")))
@@ -201,7 +201,7 @@ func TestAConnectionWaitsForTheProbeOfAWakingPod(t *testing.T) {
 }
 
 func TestARolloutProbesThePodsThatItWakes(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "deployment/rolled")
 	spec := func(more string) string {
 		return fmt.Sprintf(`{kind: Deployment, name: rolled, spec: {sleep: 1s, containers: {app: {image: %q, ports: {http: 8080}, %s,

@@ -152,7 +152,7 @@ func TestAnAppWakesItsDatabase(t *testing.T) {
 }
 
 func TestAnOpenConnectionKeepsAPodAwake(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "busy")
 	c.apply(t, 1, "alice", sleeper("busy", `args: [--listen, "0.0.0.0:8080"]`, ""))
 	address := c.awaitReady(t, 1, "busy").status("address")

@@ -34,7 +34,7 @@ func TestExecEndsWithTheCommandsExitCode(t *testing.T) {
 const listening = "hello: listening on [::]:8080"
 
 func TestLogsAreFollowedThroughRestarts(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "logged")
 	c.apply(t, 1, "alice", podSpec{name: "logged", args: serve}.String())
 	c.awaitReady(t, 1, "logged")
@@ -71,7 +71,7 @@ func (c *cluster) follow(t *testing.T, n int, pod string) <-chan string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, c.peer, "--lab", fmt.Sprintf("%s/%d", labName, n), "logs", "-f", pod)
+	cmd := exec.CommandContext(ctx, c.peer, c.inProject("--lab", fmt.Sprintf("%s/%d", labName, n), "logs", "-f", pod)...)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func (c *cluster) follow(t *testing.T, n int, pod string) <-chan string {
 var forwarding = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
 
 func TestForwardCarriesConnections(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "forwarded")
 	c.apply(t, 1, "alice", podSpec{name: "forwarded", args: serve, probes: readyOnceListening}.String())
 	for n := 1; n <= machines; n++ {
@@ -130,7 +130,7 @@ func TestForwardToAService(t *testing.T) {
 func (c *cluster) forward(t *testing.T, n int, pod, ports string) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	cmd := exec.CommandContext(ctx, c.peer, "--lab", fmt.Sprintf("%s/%d", labName, n), "forward", pod, ports)
+	cmd := exec.CommandContext(ctx, c.peer, c.inProject("--lab", fmt.Sprintf("%s/%d", labName, n), "forward", pod, ports)...)
 	reader, writer := io.Pipe()
 	cmd.Stdout = io.MultiWriter(t.Output(), writer) // it says why a connection has failed
 	cmd.Stderr = cmd.Stdout
@@ -170,7 +170,7 @@ func fetch(url string) string {
 }
 
 func TestWaitTellsWhyWhenItsTimeIsOver(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "awaited")
 	c.apply(t, 1, "alice", podSpec{name: "awaited", image: "localhost/nosuch:1"}.String())
 	c.awaitWhy(t, 2, "awaited", "image on m")

@@ -6,7 +6,7 @@ import "testing"
 
 // --mode decides what happens to a switch while another one is in progress, at any machine.
 func TestSwitchWhileAnotherIsInProgress(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "torn")
 	c.apply(t, 1, "alice", podSpec{name: "torn", image: "localhost/nosuch:1"}.String())
 	c.await(t, 2, "torn", "on its way", func(s seen) bool { return s.GetObject().GetVerdict() == "failed" })

@@ -85,7 +85,7 @@ func TestWhyNamesTheAddressOfAPodThatIsGone(t *testing.T) {
 }
 
 func TestWhyFollowsAClientToTheServerThatItLooksUp(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/caller", "deployment/callee")
 	const callee = `{kind: Deployment, name: callee, spec: {replicas: 0, containers: {app: {image: "` + helloImage + `"}}}}`
 	c.apply(t, 1, "alice", join(podSpec{name: "caller", args: serve}.String(), callee+"\n"))

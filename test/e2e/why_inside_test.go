@@ -14,9 +14,9 @@ import (
 // remark returns the finding of `why` at m2 whose sentence has a text, or nil.
 func (c *cluster) remark(t *testing.T, object, text string) *apiv1.Finding {
 	t.Helper()
-	why, _ := c.lab.Client(2).Why(t.Context(), &apiv1.WhyRequest{Key: client.KeyTo(keyOf(t, object))}) // m2 may not have it yet
+	why, _ := c.lab.Client(2).Why(t.Context(), &apiv1.WhyRequest{Key: client.KeyTo(c.key(t, object))}) // m2 may not have it yet
 	for _, f := range why.GetFindings() {
-		if strings.Contains(f.GetRule(), text) {
+		if strings.Contains(c.withoutProject(f.GetRule()), text) {
 			return f
 		}
 	}
@@ -61,7 +61,7 @@ func TestWhyQuotesAnErrorWithoutAdvice(t *testing.T) {
 }
 
 func TestWhyExplainsAScriptWithWindowsLineEnds(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/crlf", "config/crlf")
 	specs := `{kind: Config, name: crlf, spec: {files: {run: "#!/bin/sh\r\ntrue\r\n"}}}
 ---
@@ -72,7 +72,7 @@ func TestWhyExplainsAScriptWithWindowsLineEnds(t *testing.T) {
 }
 
 func TestWhyNamesAMountedFileThatWasNeverOpened(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/careless", "config/ignored")
 	const specs = `{kind: Config, name: ignored, spec: {files: {app.conf: text}}}
 ---
@@ -87,7 +87,7 @@ func TestWhyNamesAMountedFileThatWasNeverOpened(t *testing.T) {
 }
 
 func TestWhyReadsLogFilesAndMeasuresVolumes(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "pod/hoarder", "volume/hoard")
 	c.apply(t, 1, "alice", "{kind: Volume, name: hoard}\n---\n"+having(app("mounts: {d: {volume: hoard, path: /d}}"))("pod/hoarder"))
 	root := fmt.Sprintf("/proc/%d/root", c.awaitReady(t, 1, "hoarder").number("containers.app.pid"))

@@ -229,7 +229,7 @@ func TestWhyOfWhatIsWell(t *testing.T) {
 
 // With `restart: never`, a pod is complete when its container has ended.
 func TestContainerThatMayEnd(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "ended")
 	c.apply(t, 1, "alice", podSpec{name: "ended", args: `[--listen=, --exit-after, 0s, --exit-code, "3"]`, restart: "never"}.String())
 	s := c.await(t, 3, "ended", "over", func(s seen) bool { return s.number("containers.app.exit") == 3 })
@@ -242,7 +242,7 @@ func TestContainerThatMayEnd(t *testing.T) {
 
 // The status shows how often a container was restarted.
 func TestRestartsAreCounted(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	c.remove(t, "counted")
 	c.apply(t, 1, "alice", podSpec{name: "counted", args: `[--listen=, --exit-after, 300ms, --exit-code, "1"]`}.String())
 	c.await(t, 2, "counted", "restarted twice", func(s seen) bool { return s.number("containers.app.restarts") >= 2 })

@@ -10,7 +10,7 @@ import (
 )
 
 func TestJobEndsWithItsOutputAndCode(t *testing.T) {
-	c := need(t)
+	c := share(t)
 	job := func(code int) string {
 		return fmt.Sprintf(`{kind: Job, name: migrate, spec: {containers: {app: {image: %q, args: [--listen=, --lines=500, --exit-after=600ms, --exit-code=%d]}}}}`+"\n", helloImage, code)
 	}
