@@ -27,7 +27,8 @@ func Kind() lifecycle.Kind {
 		},
 		Loops:     []lifecycle.Loop{sites()},
 		Exclusive: exclusive,
-		Sharing:   "give each site its own spec.hosts, as in hosts: [shop.example.com], or add a path to spec.routes of that site",
+		Sharing: "give each site its own spec.hosts, as in hosts: [shop.example.com], or add a path to spec.routes of that site; " +
+			"to replace a site that comes from a Compose file, apply yours together with that file",
 		Derive:    derive,
 		Explainer: explainer(),
 		Admission: lifecycle.Admission{CheckValue: checkPEM, Privilege: privilege, Warn: warn},
