@@ -58,7 +58,7 @@ func optionFields() []api.Field {
 			Doc: "Whether the pod gets the header Authorization with the password of basic. It always gets the user in X-Forwarded-User.",
 		})
 	}
-	return append(fields, api.Field{
+	return append(fields, headerAliasesField, api.Field{
 		Path: groupRedirects + ".*.exact", Type: api.TypeBool,
 		Doc: "Whether the redirect applies to its path alone, and not to those below. It then comes before all routes.",
 	}, api.Field{

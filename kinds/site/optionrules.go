@@ -57,7 +57,7 @@ func siteOptionRules(f api.Fields, add api.Report) {
 	}
 	for _, name := range []string{
 		"routes", "canonicalHost", "redirects", "maxBody", "auth", "headers", "compress", "https",
-		"compressExcept", "rateLimit", "cors", "errorPage",
+		"compressExcept", "rateLimit", "cors", "errorPage", "headerAliases",
 	} {
 		if path := "spec." + name; f.Has(path) || len(f.Keys(path)) > 0 {
 			add(path, "with tls.passthrough, the site can't read requests; remove %s", name)

@@ -26,7 +26,7 @@ func Options(site api.Key, f api.Fields, r Route) *routing.Options {
 	o := routing.Options{
 		ResponseHeaders: headers(f, r.At, ".headers.response"), RequestHeaders: headers(f, r.At, ".headers.request"),
 		Allow: Ranges(f, from(".allow")), MaxBody: f.Bytes(from(".maxBody")), Compress: f.Bool(from(".compress")), Reserved: reserved(f),
-		Partial: f.Bool(r.At + ".partial"), RateLimit: rateLimitOf(site, f, r), CORS: corsOf(f, r),
+		Partial: f.Bool(r.At + ".partial"), RateLimit: rateLimitOf(site, f, r), CORS: corsOf(f, r), Aliases: f.String(FieldHeaderAliases),
 	}
 	for _, kind := range f.Strings(from(".compressExcept")) {
 		o.CompressExcept = append(o.CompressExcept, strings.ToLower(kind))

@@ -42,6 +42,9 @@ func (f *Filters) Serve(w http.ResponseWriter, r *http.Request, o *routing.Optio
 	if o.CORS != nil {
 		w = shareWithOrigin(w, r, o.CORS)
 	}
+	if o.Aliases != "" && !screenAliases(w, r, o.Aliases) {
+		return
+	}
 	if len(o.Allow) > 0 && !o.Allow.Contains(v.Client) {
 		refuse(w, http.StatusForbidden, "your address, %s, has no access", v.Client)
 		return

@@ -19,6 +19,8 @@ type Options struct {
 	ResponseHeaders map[string]string `json:",omitempty"`
 	// CORS lets the pages of other origins read the responses. Their preflights are answered just before Redirect.
 	CORS *CORS `json:",omitempty"`
+	// Aliases is AliasesRemove or AliasesRefuse for headers with other punctuation than hyphens in their names, or "" to keep them.
+	Aliases string `json:",omitempty"`
 	// Allow lists the visitors that are admitted. Without any range, all are.
 	Allow     Ranges     `json:",omitempty"`
 	RateLimit *RateLimit `json:",omitempty"`
@@ -38,6 +40,12 @@ type Options struct {
 	// CompressExcept lists the media types that Compress leaves as they are.
 	CompressExcept []string `json:",omitempty"`
 }
+
+// Values of [Options.Aliases].
+const (
+	AliasesRemove = "remove"
+	AliasesRefuse = "refuse"
+)
 
 // Guarded reports whether the options refuse some visitors. o may be nil.
 func (o *Options) Guarded() bool {
