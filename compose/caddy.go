@@ -16,8 +16,10 @@ import (
 var (
 	headerDirective = lazy.Regexp(`^header(_\d+)?$`)
 	headerName      = lazy.Regexp(`^[\w-]+$`)
-	// dispensableInCaddy matches the settings that refuse nobody: the source of a certificate, and the plugin that starts idle containers.
-	dispensableInCaddy = lazy.Regexp(`^(tls\.(dns|resolvers|propagation_\w+)|sablier)(\.|$)`)
+	// frontInCaddy matches the settings that [proxy.CaddyOptions.Front] reads. A site waits for its DNS records by itself.
+	frontInCaddy = lazy.Regexp(`^(tls\.(dns(\.(api|zone)_token)?|resolvers|propagation_\w+)|reverse_proxy\.trusted_proxies)$`)
+	// dispensableInCaddy matches the settings that refuse nobody: those of another DNS provider, and the plugin that starts idle containers.
+	dispensableInCaddy = lazy.Regexp(`^(tls\.dns|sablier)(\.|$)`)
 	caddyUpstream      = lazy.Regexp(`^(?:\*\s+)?\{\{\s*upstreams\s*(?:http\s+)?(\d*)\s*\}\}$`)
 	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
 	harmlessInCaddy = lazy.Regexp(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
@@ -62,7 +64,9 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 	port, _ := strconv.Atoi(cmp.Or(m[1], "80"))
 	for _, address := range proxy.List(labels[site]) {
 		name, plain := strings.CutPrefix(strings.TrimPrefix(address, "https://"), "http://")
-		s.route(name, options, port, !plain)
+		at := servedHost{service: s.in.Name, host: strings.ToLower(name), setting: "labels." + site}
+		s.route(claim{servedHost: at, path: options.path(), port: port, pool: caddyPool}, options, !plain)
+		s.carry(at, s.proxies.ofCaddy.Front(proxy.Settings(labels).Below(site)))
 		s.closeLostBlocks(site, name)
 	}
 	return used
@@ -161,6 +165,7 @@ func (o *routeOptions) caddySetting(site, setting, value string) bool {
 		removed, remove := strings.CutPrefix(name, "-")
 		o.set(api.Child("headers.response", removed), api.Str(strings.TrimSpace(strings.ReplaceAll(proxy.Unquote(value), "\n", " "))))
 		return remove == (value == "")
+	case frontInCaddy().MatchString(setting):
 	case dispensableInCaddy().MatchString(setting):
 		o.skipped = append(o.skipped, "the setting "+dispensableInCaddy().FindStringSubmatch(setting)[1])
 	default:

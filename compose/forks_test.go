@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ func (h homelab) fork(source, name string) {
 		}
 		h.objects[key] = f
 	}
-	h.objects[fork.Key(name)] = fork.Fork{Source: source}.Fields()
+	h.objects[fork.Key(name)] = fork.Fork{Source: source, Hosts: map[string]string{"a.test": "preview.test"}}.Fields()
 }
 
 func TestNoProjectLinksToAFork(t *testing.T) {
@@ -63,5 +64,42 @@ func TestAForkKeepsTheSiteAndThePortsOfItsSource(t *testing.T) {
 	p := h.applyFile(t, "preview", file)
 	if p.Objects[siteKey("preview", "a.test")] == nil || !slices.Equal(p.Omitted, source.Omitted) {
 		t.Errorf("the fork has %v and leaves out %s, want a site and %q", p.Keys(), strings.Join(p.Omitted, "; "), source.Omitted)
+	}
+}
+
+func TestTheLabelsOfAForkYieldWhereThoseOfItsSourceDo(t *testing.T) {
+	open := api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}
+	guarded, password := plus(open, "spec.auth.basic", `"staff"`), behind("basicauth.users=ada:{SHA}x")
+
+	for _, c := range []struct {
+		services, name string
+		written        api.Fields
+		isLater        bool // than the fork
+		want           string
+	}{
+		{labelled(), "own", open, false, "site/preview/own exists already"},
+		{labelled(), "own", guarded, false, "site/preview/own exists already"},
+		{password, "own", guarded, false, "site/preview/own exists already"},
+		{password, "a-test", guarded, false, "site/preview/a-test exists already"},
+		{labelled(), "own", guarded, true, "which the fork lacks; site/preview/a-test is deleted"},
+		{labelled(), "a-test", guarded, true, "which the fork lacks; site/preview/a-test is deleted"},
+	} {
+		h, file := homelab{objects: map[api.Key]api.Fields{}}, "services: {"+c.services+"}"
+		if c.isLater {
+			h.applyFile(t, "shop", file)
+			h.fork("shop", "preview")
+			delete(h.objects, siteKey("shop", "a.test"))
+		}
+		h.objects[api.Key{Kind: "Site", Namespace: "shop", Name: c.name}] = c.written
+		h.applyFile(t, "shop", file)
+		if !c.isLater {
+			h.fork("shop", "preview")
+		}
+
+		p := h.applyFile(t, "preview", file)
+		expect(t, fmt.Sprint(c), fmt.Sprint(p.Omitted, p.Notes), c.want)
+		if f := p.Objects[siteKey("preview", "a.test")]; f != nil {
+			t.Errorf("%v: the fork gets the site %v", c, f)
+		}
 	}
 }

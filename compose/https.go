@@ -17,18 +17,24 @@ import (
 // httpsRoute is a route that its labels offer only over HTTPS. A site without a certificate would serve it in clear.
 type httpsRoute struct {
 	service, host string
-	label         string // its place among the service's labels
-	// forHTTP says how the labels would ask for HTTP.
+	setting       string // its place in the service
+	// forHTTP says how the files would ask for HTTP.
 	forHTTP string
+	// mayBeginInClear means that the route needs a certificate only once its site has had one.
+	mayBeginInClear bool
 }
 
-// findHTTPSRoutes returns the converted routes that the proxy would not serve over HTTP.
-func findHTTPSRoutes(p *conversion) (list []httpsRoute) {
+// findHTTPSRoutes returns the converted routes that the proxy would not serve over HTTP, after those of x-site.
+func findHTTPSRoutes(p *conversion) []httpsRoute {
+	list := p.httpsRoutes
 	for _, name := range p.source.ServiceNames() {
 		r := p.proxies.routers[name]
 		for _, route := range r.routes {
 			if route.onlyHTTPS && !r.hasPlainTwin(route, p.proxies.middlewares) {
-				list = append(list, httpsRoute{name, route.host, route.router, "give the router only the entry point for HTTP, and no tls"})
+				list = append(list, httpsRoute{
+					service: name, host: route.host, setting: "labels." + route.router,
+					forHTTP: "give the router only the entry point for HTTP, and no tls",
+				})
 			}
 		}
 
@@ -36,7 +42,7 @@ func findHTTPSRoutes(p *conversion) (list []httpsRoute) {
 			for _, address := range proxy.List(r.labels[block]) {
 				host := proxy.CaddyHost(address)
 				if p.servesBlock(name, block) && !hasPlainBlock(r.labels, block, host) {
-					list = append(list, httpsRoute{name, host, block, "write http://" + host})
+					list = append(list, httpsRoute{service: name, host: host, setting: "labels." + block, forHTTP: "write http://" + host})
 				}
 			}
 		}
@@ -84,14 +90,18 @@ func (p *Project) refuseRoutesInClear(ctx context.Context, c Cluster, exemptions
 		if err != nil {
 			return err
 		}
+		if route.mayBeginInClear && !hasHTTPS(key, deployed.GetFields()) {
+			continue
+		}
+
 		exempt, err := isExempt(ctx, c, exemption.PlainSites, exemption.Use{Object: key})
 		if err != nil {
 			return err
 		}
 		if !exempt || !exemptions.allows(key, exemption.PlainSites) || hasHTTPS(key, deployed.GetFields()) {
-			return fmt.Errorf("services.%s.labels.%s: this route is for HTTPS alone, and %s has no certificate; set %s in .env, "+
+			return fmt.Errorf("services.%s.%s: this route is for HTTPS alone, and %s has no certificate; set %s in .env, "+
 				"or add a Site named %s with tls.secret; to serve it in clear, as behind a proxy that ends TLS, %s",
-				route.service, route.label, route.host, emailVariable, key.Name, route.forHTTP)
+				route.service, route.setting, route.host, emailVariable, key.Name, route.forHTTP)
 		}
 		exemptions.use(key, exemption.PlainSites)
 	}

@@ -32,7 +32,7 @@ type input struct {
 }
 
 var (
-	givesLabels = lazy.Regexp(`label|annotations|include|extends`)
+	givesLabels = lazy.Regexp(`label|annotations|include|extends|` + siteExtension)
 	defaultName = lazy.Regexp(`^(docker-)?compose(\.override)?\.ya?ml$`)
 )
 
@@ -50,7 +50,8 @@ func (p *conversion) describeInput(files []string) input {
 		in.Services = append(in.Services, nameOf(name))
 	}
 	for name, s := range p.source.DisabledServices {
-		if len(s.LabelFiles) == 0 && !mayRoute(p.proxies.routers[name].labels, labelsOf(s)) { // those files are not read
+		hasSite := s.Extensions[siteExtension] != nil || mayRoute(p.proxies.routers[name].labels, labelsOf(s))
+		if len(s.LabelFiles) == 0 && !hasSite { // those files are not read
 			in.unrouted = append(in.unrouted, nameOf(name))
 		} else {
 			in.unread = append(in.unread, nameOf(name))

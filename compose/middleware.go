@@ -24,7 +24,7 @@ import (
 const middlewares = "traefik.http.middlewares."
 
 var (
-	// dispensable matches the settings of middleware that neither refuse a request nor change its path.
+	// dispensable matches the settings of middleware that neither refuse a request nor change its path. Each that a site lacks is named.
 	dispensable = lazy.Regexp(`(?i)^(compress|contenttype|errors|retry)\b|` +
 		`^headers\.(accesscontrol|addvaryheader|contentsecuritypolicy|custombrowserxss|featurepolicy|hostsproxyheaders|isdevelopment|ssl)`)
 )
@@ -46,6 +46,11 @@ type routeOptions struct {
 	ofEntry bool
 	// skipped describes the dispensable settings that have no counterpart.
 	skipped []string
+	// lost is like [proxy.Front.Lost].
+	lost string
+	// early holds the headers that are set before a login, and wary names a login that believes no forwarded headers.
+	early map[string]string
+	wary  string
 
 	scope     proxy.Scope // only for Traefik
 	redirects []redirect
@@ -54,7 +59,15 @@ type routeOptions struct {
 
 func newRouteOptions(prefix string) *routeOptions {
 	prefix, directory := strings.CutSuffix(prefix, "/")
-	return &routeOptions{prefix: prefix, directory: directory, fields: api.Fields{}, users: map[string]string{}}
+	return &routeOptions{prefix: prefix, directory: directory, fields: api.Fields{}, users: map[string]string{}, early: map[string]string{}}
+}
+
+// path returns the route's path as the labels have it.
+func (o *routeOptions) path() string {
+	if o.directory || o.prefix == "" {
+		return o.prefix + "/"
+	}
+	return o.prefix
 }
 
 func (o *routeOptions) check(ok bool, format string, args ...any) {
@@ -122,7 +135,8 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 	labels := p.proxies.middlewares
 	for _, name := range proxy.List(list) {
 		name = localName(name)
-		defined := false
+		defined, settings := false, labels.Below(middlewares+name).LowerCase()
+		o.noteOrder(name, settings)
 		for _, key := range slices.SortedFunc(maps.Keys(labels), compareFolded) {
 			setting, ok := strings.CutPrefix(key, middlewares+name+".")
 			if !ok {
@@ -143,7 +157,6 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 			o.check(converted, "a site has no counterpart for %s", key)
 		}
 
-		settings := labels.Below(middlewares + name).LowerCase()
 		o.rateLimit(name, settings.Below("ratelimit"))
 		o.redirectRegex(name, settings.Below("redirectregex"))
 		o.check(defined, "the project does not define the middleware %s, or does so in two ways; if another one does, add it to %s",
@@ -218,7 +231,9 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 		return len(proxy.List(value)) > 0 // a site without ranges admits everyone
 	case "stripprefix.prefixes":
 		o.set("stripPath", "true")
-		return slices.ContainsFunc(proxy.List(value), func(prefix string) bool { return strings.TrimSuffix(prefix, "/") == o.prefix })
+		prefixes := proxy.List(value) // Traefik strips the first that matches
+		first := slices.IndexFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(o.prefix+"/", prefix) })
+		return first >= 0 && strings.TrimSuffix(prefixes[first], "/") == o.prefix
 	case "buffering.maxrequestbodybytes":
 		return o.maxBody(value)
 	case "compress":
@@ -228,8 +243,12 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 	case "redirectscheme.scheme":
 		o.toHTTPS = true
 		return value == "https"
-	case "basicauth.realm", "forwardauth.trustforwardheader", "forwardauth.maxresponsebodysize", "forwardauth.preservelocationheader",
-		"redirectscheme.permanent", "stripprefix.forceslash":
+	case "forwardauth.trustforwardheader": // see noteOrder
+	case "basicauth.realm": // it is only the title of the browser's prompt
+	case "forwardauth.maxresponsebodysize": // it bounds Traefik's memory, and a site streams the response
+	case "forwardauth.preservelocationheader": // without it, a relative redirect leads to the login's name in Docker, which no visitor reaches
+	case "redirectscheme.permanent": // a site with a certificate serves no request in clear
+	case "stripprefix.forceslash": // an empty path is sent as a slash anyway
 	default:
 		return false
 	}
@@ -286,7 +305,7 @@ func (o *routeOptions) traefikHeader(setting, value string) bool {
 	default:
 		o.set(path, api.Str(cmp.Or(header[1], value)))
 	}
-	return ok || group == "forcestsheader"
+	return ok || group == "forcestsheader" // a site always sends it
 }
 
 // guards reports whether the options refuse some visitors.

@@ -25,7 +25,12 @@ type proxies struct {
 	// middlewares holds the labels that define Traefik's middlewares.
 	middlewares proxy.Settings
 	// email is the address that the proxy has for ACME. It counts only with proxyVariable, since earlier releases ordered nothing for it.
-	email string
+	email   string
+	ofCaddy proxy.CaddyOptions
+
+	// The conversion of the services adds these, for finishSites.
+	claims []claim
+	trusts []trust
 }
 
 // readProxies needs the project as Docker would run it: with its profiles, and with the services of [Options.Without].
@@ -67,9 +72,9 @@ func readProxies(p *conversion) *proxies {
 	for name, r := range all.routers {
 		labels[name] = r.labels
 	}
-	ofCaddy := proxy.ResolveCaddy(all.caddies, labels)
+	all.ofCaddy = proxy.ResolveCaddy(all.caddies, labels)
 	if value(p.proxyProject) != "" {
-		all.email = all.findEmail(p.shared, ofCaddy)
+		all.email = all.findEmail(p.shared)
 	}
 	return all
 }
@@ -91,8 +96,8 @@ func (all *proxies) defineMiddlewares(running, disabled []string) {
 }
 
 // findEmail returns the ACME_EMAIL of a shared project, or else the address that a proxy has at Let's Encrypt, or "".
-func (all *proxies) findEmail(shared []*conversion, ofCaddy string) string {
-	found := []string{ofCaddy}
+func (all *proxies) findEmail(shared []*conversion) string {
+	found := []string{all.ofCaddy.Email()}
 	for _, project := range shared {
 		if email, isSet := project.source.Environment[emailVariable]; isSet {
 			return email

@@ -172,13 +172,13 @@ func (p *Project) noteStaying(key api.Key) {
 }
 
 // hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: closed or without a time limit,
-// and without a guard for the whole site. Otherwise a person may have replaced it.
+// or by the route of x-site, and without a guard for the whole site. Otherwise a person may have replaced it.
 func hasConvertedRoute(f api.Fields, services []string) bool {
 	if len(services) == 0 || hasOwnGuard(f) {
 		return false
 	}
 	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
-		isConverted := isClosed(f, r) || f.Bool(r.At+".noTimeout")
+		isConverted := isClosed(f, r) || f.Bool(r.At+".noTimeout") || r.At == routeOfExtension
 		return isConverted && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
 	})
 }

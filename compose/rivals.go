@@ -14,10 +14,17 @@ import (
 )
 
 // Labels never take a host from a Site that a person has written, nor from another project. Their site is left out, or the
-// apply fails; see yieldTo.
+// apply fails; see yieldTo. The same holds for x-site.
 
-// servedHost is a host that the labels of a service give a site.
-type servedHost struct{ service, host string }
+// servedHost is a host that a setting of a service gives a site.
+type servedHost struct {
+	service, host, setting string
+	// lost is like [proxy.Front.Lost], and login like [proxy.Challenge.Login].
+	lost  string
+	login map[string]string
+}
+
+func (s servedHost) place() string { return "services." + s.service + "." + s.setting }
 
 // yieldSites leaves out the sites that have a rival, unless an earlier apply has given them their host. applied has the lines of the
 // project's inventory. It returns them without those of written sites that stand in for labels, so that none is pruned.
@@ -29,14 +36,30 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 	if err != nil {
 		return nil, err
 	}
+	written, err := p.viewAsSource(ctx, c, deployed)
+	if err != nil {
+		return nil, err
+	}
+	written = p.withBeside(written)
 
-	sites := p.withBeside(deployed)
 	for _, s := range p.served {
 		key := siteKey(p.Namespace, s.host)
-		hasHost := sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) && !p.isBeside(key)
-		if hasHost || p.Objects[key] == nil { // or it has yielded for another service
+		if p.Objects[key] == nil { // it has yielded for another service
 			continue
 		}
+
+		// A live site has its host, and only a Site that comes with the files, or from the source of a fork, can take that.
+		sites := maps.Clone(deployed)
+		isLive := sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) && !p.isBeside(key)
+		if isLive {
+			clear(sites)
+		}
+		for other, f := range written {
+			if !isLive || slices.Contains(f.Strings("spec.hosts"), s.host) {
+				sites[other] = f
+			}
+		}
+
 		rival, err := p.rivalOf(ctx, c, s, sites)
 		if err != nil {
 			return nil, err
@@ -47,15 +70,20 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 
 		why, err := p.yieldTo(s, rival, sites[rival])
 		if err != nil {
-			return nil, fmt.Errorf("services.%s.labels: %w", s.service, err)
+			return nil, fmt.Errorf("%s: %w", s.place(), err)
+		}
+		if written[rival] != nil && !p.isBeside(rival) && (deployed[rival] == nil || (isLive && rival == key)) {
+			why = fmt.Sprintf("the fork's source guards %s with its Site %s, which the fork lacks; add that to the files", s.host, rival.Name)
 		}
 		if !p.isBeside(key) { // such a spec is meant to replace the labels, and needs no remark
-			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels: %s, and apply again", s.service, why))
+			p.Omitted = append(p.Omitted, fmt.Sprintf("%s: %s, and apply again", s.place(), why))
 		}
 		delete(p.Objects, key)
-		applied = slices.DeleteFunc(applied, func(line string) bool { return line == lineOf(key) })
+		if !isLive { // a live one keeps its line, and so is deleted
+			applied = slices.DeleteFunc(applied, func(line string) bool { return line == lineOf(key) })
+		}
 	}
-	return applied, nil
+	return applied, p.completeSites(ctx, c)
 }
 
 // rivalOf returns a site that has the name of the host's site, or names the host, or is written and gets its requests. It returns the
@@ -110,10 +138,10 @@ func (p *Project) yieldTo(s servedHost, rival api.Key, f api.Fields) (why string
 	}
 
 	if unguarded != "" {
-		return "", fmt.Errorf("they guard %s%s, which %s serves without that guard; give that Site the guard, delete it, or remove them",
+		return "", fmt.Errorf("the file guards %s%s, which %s serves without that guard; give that Site the guard, or remove one of the two",
 			s.host, unguarded, rival)
 	}
-	return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", rival, s.host), nil
+	return fmt.Sprintf("%s exists already; to serve %s by the Compose file, delete it", rival, s.host), nil
 }
 
 // isConverted reports whether a deployed site comes from the labels of its project.

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -50,7 +51,7 @@ func TestLabelsBesideAnotherSite(t *testing.T) {
 				"spec.routes.r.path": `"/"`, "spec.routes.r.to": `"a:80"`, "spec.routes.r.allow": `["192.0.2.0/24"]`,
 				"spec.routes.s.path": `"/api"`, "spec.routes.s.to": `"a:80"`,
 			}),
-			nil, leftOut, "guard a.test/api",
+			nil, leftOut, "guards a.test/api",
 		},
 		"from labels with other ranges, and not in the inventory": {
 			byKind{siteKey("p", "a.test"): plus(plus(closed, "spec.routes.r.allow", `["192.0.2.0/24"]`), "spec.routes.r.noTimeout", "true")},
@@ -130,6 +131,23 @@ func TestASiteOfTheSameNameInTheSameApplyKeepsTheGuardsOfLabels(t *testing.T) {
 		}
 		if (err != nil) != refused {
 			t.Errorf("%s: got %v, want a refusal: %t", services, err, refused)
+		}
+	}
+}
+
+func TestASiteInTheSameApplyDisplacesTheLiveSiteOfLabels(t *testing.T) {
+	own := api.Spec{Key: api.Key{Kind: "Site", Namespace: "p", Name: "own"}, Fields: api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}}
+	for services, refused := range map[string]bool{labelled(): false, behind("ipallowlist.sourcerange=10.0.0.0/8"): true} {
+		first, _ := cluster{}.plan(t, services, Options{})
+		p, err := read(t, services, Options{Beside: []api.Spec{own}})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		gone, err := p.Track(t.Context(), homelab{objects: first.Objects}, false)
+		isDisplaced := p.Objects[siteInP] == nil && slices.Equal(gone, []api.Key{siteInP})
+		if (err != nil) != refused || isDisplaced == refused {
+			t.Errorf("%s: got %v, and %v deleted; want a refusal: %t", services, err, gone, refused)
 		}
 	}
 }

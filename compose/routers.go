@@ -233,6 +233,29 @@ func (r *routers) target(router string) string {
 	return cmp.Or(localName(r.labels[router+".service"]), cmp.Or(r.labels.Names("traefik.http.services")...), r.implicit)
 }
 
+// poolOf returns the part of the labels that would declare the service of a router, such as traefik.http.services.web.
+func (r *routers) poolOf(router string) string {
+	protocol, _, _ := strings.Cut(router, "routers.")
+	section := protocol + "services"
+	return section + "." + cmp.Or(localName(r.labels[router+".service"]), cmp.Or(r.labels.Names(section)...), r.implicit)
+}
+
+// routersTo returns the routers that lead to a pool.
+func (r *routers) routersTo(pool string) (list []string) {
+	for _, router := range r.names() {
+		if r.poolOf(router) == pool {
+			list = append(list, router)
+		}
+	}
+	return list
+}
+
+// portOf returns the port that the labels declare for a pool, or 0.
+func (r *routers) portOf(pool string) int {
+	port, _ := strconv.Atoi(r.labels[pool+portSetting])
+	return port
+}
+
 // onlyTLS reports whether a router gets no request without TLS.
 func (r *routers) onlyTLS(router string) bool {
 	return r.access[router].TLS || r.labels.Enabled(router+".tls")

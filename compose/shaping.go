@@ -19,6 +19,7 @@ var (
 	// freeSetting matches the paths below which a person chooses the keys.
 	freeSetting  = lazy.Regexp(`^\.services\..*?\.(labels|annotations|options|environment|args|x-[^.]*)(\.|$)`)
 	labelSetting = lazy.Regexp(`^\.services\..*?\.labels(?:\.|$)(.*)`)
+	siteSetting  = lazy.Regexp(`^\.services\..*?\.` + siteExtension + `(\.(hosts|port|canonicalHost))?$`)
 	caddySite    = lazy.Regexp(`^caddy(_\d+)?$`)
 	hostMatcher  = lazy.Regexp(`Host(SNI)?\([^)]*\)`)
 	// insertion matches a variable. With the second group, as in ${NAME:+word}, its value is not inserted.
@@ -50,7 +51,7 @@ func (v *variables) findShaping(scalars []scalar) {
 			v.markInLabel(key, text)
 		case label != nil:
 			v.markInLabel(label[1], s.text)
-		case shapingSetting().MatchString(s.path) && !freeSetting().MatchString(s.path):
+		case siteSetting().MatchString(s.path), shapingSetting().MatchString(s.path) && !freeSetting().MatchString(s.path):
 			v.markShaping(s.text)
 		}
 	}

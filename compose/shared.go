@@ -63,15 +63,14 @@ func (p *conversion) loadProxy(ctx context.Context, o Options, list string) erro
 
 func isProxy(c proxy.Container) bool { return c.IsTraefik() || c.IsCaddy() }
 
-// loadOther adds the project of a directory or a file to the shared ones, unless it is this one. It gets its own .env, and the exported
-// variables, but for those of Compose itself, which are meant for this project.
+// loadOther adds the project of a directory or a file to the shared ones, unless it is this one. It gets the exported variables, its own
+// .env, and the env files that the options name, in this order of precedence. The variables of Compose itself are meant for this project.
 func (p *conversion) loadOther(ctx context.Context, own Options, path string) error {
 	info, err := p.computer.Stat(path)
 	if err != nil {
 		return err
 	}
 
-	isOfCompose := func(entry string) bool { return strings.HasPrefix(entry, "COMPOSE_") }
 	o := Options{Files: []string{path}, Environment: slices.DeleteFunc(slices.Clone(own.Environment), isOfCompose)}
 	if info.IsDir() {
 		if o, err = o.In(path); err != nil {
@@ -93,6 +92,10 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 		return nil
 	}
 
+	if len(own.EnvFiles) > 0 {
+		o.Environment = append(o.Environment, p.variablesFor(o)...)
+	}
+
 	other := newConversion(p.computer)
 	other.vars.marksSecrets = true
 	if err := other.load(ctx, o); err != nil {
@@ -110,6 +113,20 @@ func (p *conversion) loadOther(ctx context.Context, own Options, path string) er
 		p.shared = append(p.shared, other)
 	}
 	return nil
+}
+
+func isOfCompose(variable string) bool { return strings.HasPrefix(variable, "COMPOSE_") }
+
+// variablesFor returns the variables of this project's env files that the env files of another project lack, as "NAME=value".
+func (p *conversion) variablesFor(other Options) (list []string) {
+	theirs, _ := p.readVariables(p.vars.outer, p.envFiles(other, filepath.Dir(other.Files[0]))) // loading reports the fault
+	for name, value := range p.vars.outer {
+		_, exported := p.vars.shell[name]
+		if _, isTheirs := theirs.Values[name]; !exported && !isTheirs && !isOfCompose(name) {
+			list = append(list, name+"="+value)
+		}
+	}
+	return list
 }
 
 // resolved returns the absolute path of an existing file, without symbolic links.

@@ -218,12 +218,14 @@ func TestARouterWithoutARuleGetsTheDefaultOneOrSaysSo(t *testing.T) {
 		`Host("{{ index .Labels "sub" }}.test")`:                                        "",
 		`Host("{{ if index .Labels "none" }}b{{ else }}{{ lower "A" }}{{ end }}.test")`: "",
 		`Host("{{ .ContainerName | replace "p-web-1" "a" | normalize }}.test")`:         "",
+		`Host("{{ env "SUB" }}.{{ env "UNSET" | default "test" }}")`:                    "",
 		``:                                 "it has no rule; add one",
 		`Host("{{ .Name `:                  "is no valid template",
 		`Host("{{ sha1sum .Name }}.test")`: "uses sha1sum .Name, which is not understood",
 		`PathPrefix("/{{ .Name }}")`:       `gives PathPrefix("/web-p"), which has no counterpart`,
 	} {
-		checkBehindProxy(t, port, `image: traefik, ports: ["80:80"], command: ['--providers.docker.defaultRule=`+rule+`']`, "", want)
+		const proxy = `image: traefik, ports: ["80:80"], environment: {SUB: a}, command: ['--providers.docker.defaultRule=%s']`
+		checkBehindProxy(t, port, fmt.Sprintf(proxy, rule), "", want)
 	}
 }
 

@@ -190,7 +190,7 @@ func TestANameInTwoFilesOfTraefikIsReportedWithBoth(t *testing.T) {
 }
 
 func TestASkippedSettingOfCaddyIsNamedInFull(t *testing.T) {
-	leavesOut(t, mustReadShared(t, behindCaddy(caddyRoute+"caddy.tls.dns: cloudflare", "")), "without the setting tls.dns,")
+	leavesOut(t, mustReadShared(t, behindCaddy(caddyRoute+"caddy.sablier: a", "")), "without the setting sablier,")
 }
 
 func TestAHeaderWithCredentialsInASiteIsReported(t *testing.T) {

@@ -15,8 +15,10 @@ const emailVariable = "ACME_EMAIL"
 // routeForAll is the route of a site for all paths that have no other.
 const routeForAll = "spec.routes.all--paths"
 
-// labels converts the labels of Traefik and Caddy to sites, and the others to labels of the pods.
+// labels converts x-site and the labels of Traefik and Caddy to sites, and the other labels to those of the pods.
 func (s *service) labels() {
+	convertSite(s)
+
 	all := map[string]string{}
 	maps.Copy(all, take(&s.in.Annotations))
 	maps.Copy(all, take(&s.in.Labels))
@@ -24,7 +26,7 @@ func (s *service) labels() {
 	all = proxy.Fold(all)
 
 	own := s.proxies.routers[s.in.Name]
-	used := []string{"traefik.enable", "traefik.docker.network"}
+	used := append(s.joinPools(own), "traefik.enable", "traefik.docker.network") // a site reaches the pods in any network
 	for _, router := range own.names() {
 		used = append(used, traefikRouter{s, own, router}.convert()...)
 	}
@@ -77,23 +79,22 @@ func siteKey(namespace, host string) api.Key {
 	return api.Key{Kind: "Site", Namespace: namespace, Name: nameOf(strings.Replace(host, "*", "any", 1))}
 }
 
-// labelHost records that the service's labels name a host.
+// labelHost records that the service's labels, or its x-site, name a host.
 func (s *service) labelHost(host string) {
 	key := siteKey(s.Namespace, host)
 	s.labelled[key] = append(s.labelled[key], nameOf(s.in.Name))
 }
 
-// route sends a host's requests to a port of the service, or with 0 to the port that its image exposes. It returns the site.
-func (s *service) route(name string, options *routeOptions, port int, tls bool) api.Fields {
-	name = strings.ToLower(name)
+// route sends the requests of a claim to its port of the service, or with 0 to the port that its image exposes. It returns the site.
+func (s *service) route(c claim, options *routeOptions, tls bool) api.Fields {
+	name := c.host
+	s.proxies.claims = append(s.proxies.claims, c)
+	s.lose(c.servedHost, options.lost)
 	site, at := s.site(name, tls), "spec"
 
 	// The routers of a proxy are independent, so options go to a route that the others don't inherit from.
 	if options.prefix != "" {
-		path := options.prefix
-		if options.directory {
-			path += "/"
-		}
+		path := options.path()
 		at = routeAt(site, path)
 		site[at+".path"] = api.Str(path)
 		s.prefixes = append(s.prefixes, prefixRoute{siteKey(s.Namespace, name), at})
@@ -102,7 +103,7 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 		delete(site, "spec.to") // a router without options must not open a way around them
 	}
 
-	site[at+".to"] = api.Str(nameOf(s.in.Name) + ":" + s.sitePort(port))
+	site[at+".to"] = api.Str(nameOf(s.in.Name) + ":" + s.sitePort(c.port))
 	site[at+".noTimeout"] = "true"
 	options.write(s.conversion, site, at)
 	return site
@@ -112,30 +113,38 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 func (s *service) site(name string, tls bool) api.Fields {
 	site := s.object(siteKey(s.Namespace, name), "the host "+name)
 	site["spec.hosts"] = api.List(name)
-	s.served = append(s.served, servedHost{s.in.Name, name})
+	s.served = append(s.served, servedHost{service: s.in.Name, host: name, setting: "labels"})
 	s.giveErrorPage(site)
 
 	if !tls {
 		return site
 	}
 
-	email, isSet := s.vars.lookUp(emailVariable)
-	if !isSet && s.proxies.email != "" {
-		email = s.proxies.email
-		s.note("certificates come from Let's Encrypt with the proxy's address, %s; %s= in .env orders none", email, emailVariable)
-	}
-	if email != "" {
-		site["spec.tls.acme.email"] = api.Str(email)
+	if email := s.acmeEmail(); email != "" {
+		site[fieldEmail] = api.Str(email)
 	} else {
 		s.omit("labels", "%s has HTTP only; for a certificate, set ACME_EMAIL in .env, which accepts the terms of Let's Encrypt", name)
 	}
 	return site
 }
 
+// acmeEmail returns the address with which the project's sites order certificates, or "".
+func (p *conversion) acmeEmail() string {
+	email, isSet := p.vars.lookUp(emailVariable)
+	if !isSet && p.proxies.email != "" {
+		email = p.proxies.email
+		p.note("certificates come from Let's Encrypt with the proxy's address, %s; %s= in .env orders none", email, emailVariable)
+	}
+	return email
+}
+
 // finishSites completes the sites, once all services have added their routes.
 func finishSites(p *conversion) {
+	refuseSharedHosts(p)
 	extendWildcardGuards(p)
+	splitRoutes(p)
 	refuseLostGuards(p)
+	settleTrusts(p)
 	for _, route := range p.prefixes {
 		route.settle(p.Objects[route.site])
 	}
@@ -154,6 +163,11 @@ func entryAt(site api.Fields, group, path string) string {
 		at = group + nameOf(strings.TrimPrefix(at, group)+"-2")
 	}
 	return at
+}
+
+// needsPortNumber reports whether a site can't use the port that the service's image exposes, as when an Allow needs the number.
+func (s *service) needsPortNumber() bool {
+	return s.separated || s.out.Has("spec.host") || s.out.Has(app+"security.noNetwork")
 }
 
 // sitePort declares a port for a site, and returns its name.

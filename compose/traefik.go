@@ -13,6 +13,9 @@ import (
 	"starling.dev/starling/internal/lazy"
 )
 
+// portSetting follows the name of a service of Traefik in the label with its port.
+const portSetting = ".loadbalancer.server.port"
+
 var traefikPort = lazy.Regexp(`^traefik\.(?:http|tcp)\.services\.([^.]+)\.loadbalancer\.server\.port$`)
 
 // traefikRouter converts one router of a service.
@@ -109,6 +112,8 @@ func (r traefikRouter) options(scope proxy.Scope, scheme string) *routeOptions {
 	options.ofEntry = false
 	options.middleware(r.service.conversion, r.labels[r.name+".middlewares"], 0)
 
+	options.settleOrder(r.usesTLS(r.name) || options.toHTTPS)
+
 	switch scheme {
 	case "https":
 		options.set("https.enabled", "true")
@@ -148,7 +153,7 @@ func (r traefikRouter) http() []string {
 		}
 		return nil
 	}
-	if port == 0 && (s.separated || s.out.Has("spec.host") || s.out.Has(app+"security.noNetwork")) { // an Allow needs the number
+	if port == 0 && s.needsPortNumber() {
 		s.omit("labels."+r.name+".rule", "the service's port is unknown; name it in `expose`")
 		return used
 	}
@@ -171,14 +176,35 @@ func (r traefikRouter) serve(options *routeOptions, port int, tls bool) {
 		s.omit(label, "it is served without %s, which has no counterpart in a site", setting)
 	}
 
+	c, front := r.claim(scope.Host, options, port), r.access[r.name].Front
 	options.writeRedirects(s.site(scope.Host, tls))
+	s.carry(c.servedHost, front)
+	if options.wary != "" && len(forwardersOf(front)) > 0 {
+		s.lose(c.servedHost, "the proxy believes the forwarded headers of some senders, and the middleware "+options.wary+
+			" does not; set its trustForwardHeader=true")
+	}
+
 	if !options.redirectsAll() {
-		s.route(scope.Host, options, port, tls)
+		r.route(c, options, tls)
 		r.routes = append(r.routes, hostRoute{r.name, scope.Host, scope.Prefix, options.toHTTPS || !r.listensInClear(r.name)})
 	}
 	if isWildcard(scope.Host) && options.guards() {
 		s.wildcards = append(s.wildcards, wildcardGuard{r, *options, port, tls})
 	}
+}
+
+// claim returns that of the router for a host.
+func (r traefikRouter) claim(host string, options *routeOptions, port int) claim {
+	at := servedHost{service: r.service.in.Name, host: host, setting: "labels." + r.name}
+	return claim{servedHost: at, path: options.path(), port: port, pool: r.poolOf(r.name)}
+}
+
+// route adds the route for a claim, and returns its site.
+func (r traefikRouter) route(c claim, options *routeOptions, tls bool) api.Fields {
+	site := r.service.route(c, options, tls)
+	r.claimForSharers(c)
+	r.service.lose(c.servedHost, r.lostInService(c.pool))
+	return site
 }
 
 // outrankedBy returns the router that gets this one's requests in a scope, or "". A router that guards stays beside one without
@@ -212,7 +238,10 @@ func (r traefikRouter) passthrough() []string {
 	}
 
 	for _, host := range hosts {
-		r.service.route(host, newRouteOptions(""), port, false)["spec.tls.passthrough"] = "true"
+		options := newRouteOptions("")
+		c := r.claim(host, options, port)
+		r.route(c, options, false)["spec.tls.passthrough"] = "true"
+		r.service.carry(c.servedHost, r.access[r.name].Front)
 	}
 	r.converted = append(r.converted, r.name)
 	return append(used, r.name+".tls.passthrough")

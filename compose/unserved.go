@@ -71,7 +71,7 @@ func (all *proxied) addFileRouters(p *conversion, t *proxy.Traefik, service stri
 
 		name := "the router " + router[strings.LastIndex(router, ".")+1:]
 		all.dropped = append(all.dropped, name)
-		if !p.hasSiteBeside(service) {
+		if !p.hasWrittenSite(service) {
 			place{p, "services"}.omit(service, "no site serves %s of service %s, with %s; write a Site (see `peer explain site`)",
 				name, t.Name(), files.labels[router+".rule"])
 		}
@@ -120,10 +120,10 @@ func leadsToContainer(block proxy.Settings) bool {
 }
 
 // Unserved returns the routes to a service, in its labels or in Traefik's files, that no site serves. It uses words such as "HTTPS for
-// shop.example". A Site beside the files that leads to the service replaces all of them. Call it after [Project.Track], which may leave
-// out more routes.
+// shop.example". Its x-site, or a Site beside the files that leads to it, replaces all of them. Call it after [Project.Track], which may
+// leave out more routes.
 func (p *Project) Unserved(service string) []string {
-	if p.hasSiteBeside(service) {
+	if p.hasWrittenSite(service) {
 		return nil
 	}
 
@@ -146,9 +146,10 @@ func (p *Project) Unserved(service string) []string {
 	return lost
 }
 
-// hasSiteBeside reports whether a Site beside the files leads to a service.
-func (p *Project) hasSiteBeside(service string) bool {
-	return slices.ContainsFunc(p.beside, func(spec api.Spec) bool {
+// hasWrittenSite reports whether a service has x-site, or a Site beside the files leads to it.
+func (p *Project) hasWrittenSite(service string) bool {
+	hasExtension := slices.ContainsFunc(p.served, func(s servedHost) bool { return s.service == service && s.setting == siteExtension })
+	return hasExtension || slices.ContainsFunc(p.beside, func(spec api.Spec) bool {
 		isSite := spec.Key.Kind == site.All().Kind && spec.Key.Namespace == p.Namespace
 		return isSite && slices.Contains(servicesOf(spec.Fields), nameOf(service))
 	})

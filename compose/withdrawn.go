@@ -126,7 +126,7 @@ func withoutRoutesTo(f api.Fields, services []string) api.Fields {
 		switch {
 		case !leadsThere || slices.Equal(f.Strings(r.At+".allow"), []string{denyAll}):
 		case r.At == "spec":
-			delete(rest, "spec.to")
+			maps.DeleteFunc(rest, func(path, _ string) bool { return path == "spec.to" || api.Below(path, "spec.split") })
 		default:
 			maps.DeleteFunc(rest, func(path, _ string) bool { return api.Below(path, r.At) })
 		}

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -25,8 +24,8 @@ type block struct {
 
 // ResolveCaddy rewrites the blocks in the labels of all services, as Caddy reads them: variables and imports are replaced, and snippets
 // are gone. A handle for some hosts of a wildcard becomes a block for these hosts. A block that needs none of this keeps its labels.
-// It returns the address that the global options have for Let's Encrypt, or "".
-func ResolveCaddy(caddies []*Caddy, services map[string]Settings) (email string) {
+// It returns the global options.
+func ResolveCaddy(caddies []*Caddy, services map[string]Settings) CaddyOptions {
 	known := snippets{}
 	var global []directive
 	isKnown := len(caddies) > 0 // the proxy usually has a block for the wildcard too, with guards for all its hosts
@@ -73,7 +72,7 @@ func ResolveCaddy(caddies []*Caddy, services map[string]Settings) (email string)
 			}
 		}
 	}
-	return emailOf(caddies, global)
+	return CaddyOptions{caddies, global}
 }
 
 // blocksOf returns the blocks in the labels. It drops the labels that only look like those of [ResolveCaddy], as Caddy does.
@@ -107,24 +106,6 @@ func (b block) removeFrom(services map[string]Settings) {
 func reordersHandles(d directive) bool {
 	name, _, _ := strings.Cut(d.args, " ")
 	return d.name == "order" && (name == "handle" || afterHandle().MatchString(name))
-}
-
-// emailOf returns the address among global options, unless they name another authority than Let's Encrypt.
-func emailOf(caddies []*Caddy, global []directive) (email string) {
-	for _, d := range global {
-		value := Unquote(d.args)
-		if name, isVariable := strings.CutPrefix(value, "{env."); isVariable {
-			value = withVariables(caddies, "{$"+name)
-		}
-
-		if d.name == "local_certs" || d.name == "cert_issuer" || (d.name == "acme_ca" && value != letsEncrypt) {
-			return ""
-		}
-		if d.name == "email" && isEmail(value) {
-			email = cmp.Or(email, value)
-		}
-	}
-	return email
 }
 
 // split returns a block for each handle that is for some hosts of the block's wildcard, and one with the rest, if there is any. Caddy

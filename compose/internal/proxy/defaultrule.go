@@ -34,7 +34,7 @@ func (t *Traefik) DefaultRule(c Container, labels map[string]string) (string, er
 
 	name, project := c.Service.Name, c.Project.Name
 	m := model{
-		labels: c.WithComposeLabels(labels),
+		labels: c.WithComposeLabels(labels), variables: t.container.Service.Environment.ToMapping(),
 		fields: map[string]string{
 			".Name": Normalize(name + "_" + project), ".ContainerName": cmp.Or(c.Service.ContainerName, project+"-"+name+"-1"),
 		},
@@ -50,7 +50,8 @@ func (t *Traefik) DefaultRule(c Container, labels map[string]string) (string, er
 // model evaluates the usual actions of a template for one container. All values are texts.
 type model struct {
 	fields, labels map[string]string
-	err            error // the first action that is not understood
+	variables      map[string]string // of the proxy
+	err            error             // the first action that is not understood
 }
 
 func (m *model) fail(n templates.Node) string {
@@ -116,6 +117,8 @@ func (m *model) command(c *templates.CommandNode, piped []string) string {
 	switch {
 	case name == "index .Labels" && len(args) == 1:
 		return m.labels[args[0]]
+	case name == "env" && len(args) == 1:
+		return m.variables[args[0]]
 	case name == "normalize" && len(args) == 1:
 		return Normalize(args[0])
 	case name == "lower" && len(args) == 1:

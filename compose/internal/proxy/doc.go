@@ -6,6 +6,9 @@
 // A route is also left out if its entry point is unpublished, bound to one address or only redirects; if TLS options may ask for a
 // client certificate; or if a router with a higher priority gets its requests.
 //
+// A setting that keeps nobody out is carried over in a [Front], or has a stated reason why it can't matter to a site, or is lost. A site
+// that would lose one is refused.
+//
 // Start reading at traefik.go for Traefik. For Caddy, caddy.go has the proxy's own settings, and blocks.go turns snippets and the
 // handles of a wildcard into plain blocks.
 package proxy

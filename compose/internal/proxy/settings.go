@@ -62,6 +62,13 @@ func (s Settings) Enabled(section string) bool {
 	return len(s.Below(section)) > 0
 }
 
+// take returns a setting and removes it, so that those which nothing has used remain.
+func (s Settings) take(key string) string {
+	value := s[key]
+	delete(s, key)
+	return value
+}
+
 // LowerCase returns the settings with their paths in lower case.
 func (s Settings) LowerCase() Settings {
 	lower := Settings{}

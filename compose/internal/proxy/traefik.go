@@ -11,14 +11,8 @@ import (
 	"starling.dev/starling/internal/lazy"
 )
 
-var (
-	// usualEntryPoint matches the names that people give to the entry points at the ports 80 and 443.
-	usualEntryPoint = lazy.Regexp(`^(https?|web([-_]?secured?)?)$`)
-	// knownEntrySetting matches the settings of an entry point that are honoured, or that don't choose among visitors.
-	knownEntrySetting = lazy.Regexp(`^(address|asdefault|allowacmebypass|reuseport|http|http\.middlewares)$|` +
-		`^(forwardedheaders|proxyprotocol|transport|http2|http3|udp|observability|` +
-		`http\.(tls|redirections|encode\w+|sanitizepath|maxheaderbytes))(\.|$)`)
-)
+// usualEntryPoint matches the names that people give to the entry points at the ports 80 and 443.
+var usualEntryPoint = lazy.Regexp(`^(https?|web([-_]?secured?)?)$`)
 
 // Traefik holds the settings of one Traefik. The zero value is one outside of the project, whose settings are assumed to be the usual.
 type Traefik struct {
@@ -89,6 +83,8 @@ type Access struct {
 	EntryPoints, Middlewares []string
 	// TLS says that all of these entry points turn TLS on, and SomeTLS that at least one does.
 	TLS, SomeTLS bool
+	// Front holds the other settings of these entry points.
+	Front Front
 }
 
 // Access judges a router, given its settings and the service that it leads to.
@@ -104,14 +100,21 @@ func (t *Traefik) Access(router Settings, to Container) Access {
 	}
 
 	a.TLS = true
+	resolver := router["tls.certresolver"]
 	for _, name := range a.EntryPoints {
-		entry := t.static.Below("entrypoints." + name)
-		a.Middlewares = append(a.Middlewares, List(entry["http.middlewares"])...)
-		a.TLS = a.TLS && entry.Enabled("http.tls")
-		a.SomeTLS = a.SomeTLS || entry.Enabled("http.tls")
-		a.Closed = cmp.Or(a.Closed, t.restriction(name, entry, router))
+		entry := t.entryPoint(name)
+		a.Middlewares = append(a.Middlewares, entry.middlewares...)
+		a.TLS = a.TLS && entry.tls
+		a.SomeTLS = a.SomeTLS || entry.tls
+		a.Closed = cmp.Or(a.Closed, t.restriction(entry, router))
+		a.Front = a.Front.with(entry.front)
+		if !router.Enabled("tls") { // its own section replaces that of the entry point
+			resolver = cmp.Or(resolver, entry.resolver)
+		}
 	}
 	a.Restricted = a.Closed != ""
+	a.Front.Lost = cmp.Or(a.Front.Lost, t.lostForAll())
+	a.Front.Challenge = t.challenge(resolver)
 
 	if !t.Reaches(to) {
 		a.Closed = fmt.Sprintf("service %s shares no network with it", t.Name())
@@ -133,13 +136,7 @@ func (t *Traefik) entries(named []string) Access {
 		return assumedEntries(named)
 	}
 
-	addresses := map[string]string{}
-	for _, name := range t.static.Names("entrypoints") {
-		addresses[name] = t.static["entrypoints."+name+".address"]
-	}
-	if len(addresses) == 0 {
-		addresses["http"] = ":80"
-	}
+	addresses := t.addresses()
 	if len(named) == 0 {
 		named = t.defaultEntries(slices.Sorted(maps.Keys(addresses)))
 	}
@@ -150,11 +147,23 @@ func (t *Traefik) entries(named []string) Access {
 			"addresses; use `peer forward`, or write a Site with allow", t.Name(), strings.Join(named, " or "))}
 	}
 
-	serving := slices.DeleteFunc(public, func(name string) bool { return t.static.Enabled("entrypoints." + name + ".http.redirections") })
+	serving := slices.DeleteFunc(public, func(name string) bool { return t.entryPoint(name).redirects })
 	if len(serving) == 0 {
 		return Access{Private: true, Closed: "its public entry point only redirects"}
 	}
 	return Access{EntryPoints: serving}
+}
+
+// addresses returns those of the entry points, by name.
+func (t *Traefik) addresses() map[string]string {
+	addresses := map[string]string{}
+	for _, name := range t.static.Names("entrypoints") {
+		addresses[name] = t.entryPoint(name).address
+	}
+	if len(addresses) == 0 {
+		addresses["http"] = ":80"
+	}
+	return addresses
 }
 
 func assumedEntries(named []string) Access {
@@ -178,7 +187,7 @@ func assumedEntries(named []string) Access {
 
 // defaultEntries returns the entry points of a router that names none.
 func (t *Traefik) defaultEntries(all []string) []string {
-	marked := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !IsTrue(t.static["entrypoints."+name+".asdefault"]) })
+	marked := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !t.entryPoint(name).isDefault })
 	if len(marked) > 0 {
 		return marked
 	}
@@ -186,17 +195,15 @@ func (t *Traefik) defaultEntries(all []string) []string {
 }
 
 // restriction describes a setting by which an entry point may refuse a router's visitors, beside middleware, or returns "".
-func (t *Traefik) restriction(name string, entry, router Settings) string {
-	for _, setting := range slices.Sorted(maps.Keys(entry)) {
-		if !knownEntrySetting().MatchString(setting) {
-			return fmt.Sprintf("a site has no counterpart for %s of the entry point %s", setting, name)
-		}
+func (t *Traefik) restriction(entry entryPoint, router Settings) string {
+	if entry.unknown != "" {
+		return fmt.Sprintf("a site has no counterpart for %s of the entry point %s", entry.unknown, entry.name)
 	}
-	if IsTrue(router["tls.passthrough"]) || (!router.Enabled("tls") && !entry.Enabled("http.tls")) {
+	if IsTrue(router["tls.passthrough"]) || (!router.Enabled("tls") && !entry.tls) {
 		return ""
 	}
 
-	options := inFiles(cmp.Or(router["tls.options"], entry["http.tls.options"], "default"))
+	options := inFiles(cmp.Or(router["tls.options"], entry.tlsOptions, "default"))
 	section := "traefik.tls.options." + options
 	if t.Files.Enabled(section+".clientauth") || (options != "default@file" && !t.Files.Enabled(section)) {
 		return fmt.Sprintf("the TLS options %s may ask for a client certificate, which a site can't", options)
