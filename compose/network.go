@@ -33,6 +33,7 @@ func (s *service) network() {
 		joinHostNetwork(s)
 	}
 	s.ports()
+	omitMisspeltExtensions(s)
 	convertSleep(s)
 	convertErrorPage(s)
 	for _, e := range take(&s.in.Expose) { // others reach all ports anyway, so ranges need no names
