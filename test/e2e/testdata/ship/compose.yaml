@@ -36,7 +36,7 @@ services:
     deploy: {update_config: {order: start-first}}
     x-share-volumes: true
     volumes: ["/usr:/usr:ro", "/lib:/lib:ro", "/lib64:/lib64:ro", "uploads:/uploads"]
-    labels: {caddy: "http://${COMPOSE_PROJECT_NAME}.example.com", caddy.reverse_proxy: "{{upstreams 8080}}"}
+    x-site: {hosts: ["${COMPOSE_PROJECT_NAME}.example.com"], port: 8080}
 
   worker:
     <<: *app
