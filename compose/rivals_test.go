@@ -136,7 +136,7 @@ func TestASiteOfTheSameNameInTheSameApplyKeepsTheGuardsOfLabels(t *testing.T) {
 }
 
 func TestASiteInTheSameApplyDisplacesTheLiveSiteOfLabels(t *testing.T) {
-	own := api.Spec{Key: api.Key{Kind: "Site", Namespace: "p", Name: "own"}, Fields: api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}}
+	own := api.Spec{Key: siteKey("p", "own"), Fields: api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}}
 	for services, refused := range map[string]bool{labelled(): false, behind("ipallowlist.sourcerange=10.0.0.0/8"): true} {
 		first, _ := cluster{}.plan(t, services, Options{})
 		p, err := read(t, services, Options{Beside: []api.Spec{own}})

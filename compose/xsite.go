@@ -254,7 +254,8 @@ func redirectTo(f api.Fields, address string, isSecure bool) api.Fields {
 	}
 
 	const at = "spec.redirects.canonical"
-	redirecting := api.Fields{at + ".path": api.Str("/"), at + ".to": api.Str(cmp.Or(scheme, "http") + "://" + host), at + ".permanent": "true"}
+	to := cmp.Or(scheme, "http") + "://" + host
+	redirecting := api.Fields{at + ".path": api.Str("/"), at + ".to": api.Str(to), at + ".permanent": "true"}
 	for path, value := range f {
 		isKept := func(name string) bool { return isOfOption(path, name) }
 		if slices.ContainsFunc([]string{"hosts", "tls", "dns", "pool", "trustedProxies", "proxyProtocol", "healthCheck"}, isKept) {

@@ -17,7 +17,7 @@ var idleInEntry = lazy.Regexp(`^(` + strings.Join([]string{
 	`(udp|observability)(\..*)?`,                                           // they concern no request for HTTP
 	`allowacmebypass`,                                                      // a site answers only its own challenges
 	`http\.tls\.domains.*`,                                                 // each site has a certificate for its own host
-	`http\.sanitizepath`,                                                   // a site refuses a path that could be read as that of another route
+	`http\.sanitizepath`,                                                   // a site refuses an ambiguous path
 	`http\.redirections(\.entrypoint(\.(to|scheme|permanent|priority))?)?`, // no site replaces such an entry point
 }, "|") + `)$`)
 
