@@ -17,7 +17,7 @@ func Pure() []string {
 		"peer", "peer/admit", "peer/audit", "peer/engine/...", "peer/identity", "peer/order", "peer/pastforks",
 		"peer/quorum", "peer/registry/...", "peer/replica", "peer/turn", "peer/voters", "peer/wire",
 		"feature/alerts/decide", "feature/diagnose/explain", "feature/diagnose/rules/...", "feature/volumes/pair/...",
-		"internal/claims", "internal/labels", "internal/lazy", "internal/queue", "internal/retry", "internal/secretname",
+		"internal/claims", "internal/hostname", "internal/labels", "internal/lazy", "internal/queue", "internal/retry", "internal/secretname",
 		"internal/textfile",
 	}
 }

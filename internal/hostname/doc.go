@@ -1,0 +1,2 @@
+// Package hostname converts between the two spellings of a host: bücher.example for people, and xn--bcher-kva.example for programs.
+package hostname
