@@ -45,14 +45,17 @@ func TestTheWebhookFollowsNoRedirectAndQuotesNoAnswer(t *testing.T) {
 	}
 }
 
-// cloudflareAPI imitates the calls of Cloudflare's API for the zone example.com.
+// cloudflareAPI imitates the calls of Cloudflare's API for one zone.
 type cloudflareAPI struct {
+	// zone is the name of the zone, and suffix that of its records.
+	zone, suffix string
+
 	server  *httptest.Server
 	records []map[string]any
 }
 
 func newCloudflareAPI(t *testing.T) *cloudflareAPI {
-	c, calls := new(cloudflareAPI), http.NewServeMux()
+	c, calls := &cloudflareAPI{zone: "example.com", suffix: ".example.com"}, http.NewServeMux()
 	handle := func(method, path string, result func(*http.Request) any) {
 		calls.HandleFunc(method+" /client/v4/zones"+path, func(w http.ResponseWriter, r *http.Request) {
 			if login := r.Header.Get("Authorization"); login != "Bearer right" {
@@ -63,15 +66,15 @@ func newCloudflareAPI(t *testing.T) *cloudflareAPI {
 		})
 	}
 	handle("GET", "", func(r *http.Request) any {
-		if r.FormValue("name") != "example.com" {
+		if r.FormValue("name") != c.zone {
 			return []any{}
 		}
-		return []any{map[string]string{"id": "z", "name": "example.com"}}
+		return []any{map[string]string{"id": "z", "name": c.zone}}
 	})
 	handle("POST", "/z/dns_records", func(r *http.Request) any {
 		var record map[string]any
 		_ = json.NewDecoder(r.Body).Decode(&record) // the test fails then
-		record["id"], record["name"] = fmt.Sprint(len(c.records)), fmt.Sprint(record["name"], ".example.com")
+		record["id"], record["name"] = fmt.Sprint(len(c.records)), fmt.Sprint(record["name"], c.suffix)
 		c.records = append(c.records, record)
 		return record
 	})
@@ -97,9 +100,7 @@ func (c *cloudflareAPI) Do(r *http.Request) (*http.Response, error) {
 }
 
 func (c *cloudflareAPI) provider(token string) Cloudflare {
-	p := NewCloudflare(token)
-	p.api.HTTPClient = c
-	return p
+	return newCloudflare(token, c)
 }
 
 func TestCloudflareRemovesOnlyItsOwnValue(t *testing.T) {
@@ -117,6 +118,18 @@ func TestCloudflareRemovesOnlyItsOwnValue(t *testing.T) {
 	if p.Remove(t.Context(), proof) == nil {
 		t.Error("a record that can't be found counts as removed")
 	}
+}
+
+func TestCloudflareNamesZonesInUnicodeAndRecordsInASCII(t *testing.T) {
+	api := newCloudflareAPI(t)
+	api.zone, api.suffix = "bücher.example", ".xn--bcher-kva.example"
+	p, r := api.provider("right"), Record{Name: "_acme-challenge.xn--bcher-kva.example.", Value: "one", Zone: "xn--bcher-kva.example."}
+
+	check(t, p.Add(t.Context(), r))
+	if got := api.records[0]["name"]; got != plain(r.Name) {
+		t.Errorf("the zone has %s", got)
+	}
+	check(t, p.Remove(t.Context(), r))
 }
 
 func TestCloudflaresErrorsHideTheToken(t *testing.T) {

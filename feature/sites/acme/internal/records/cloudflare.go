@@ -18,6 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/internal/netutil"
 )
 
@@ -141,8 +142,8 @@ func (r cloudflareRecord) cacheTime() time.Duration {
 func (p *Cloudflare) zone(ctx context.Context, host string) (string, error) {
 	for name := range zonesOf(host) {
 		if _, known := p.zones[name]; !known {
-			var found []struct{ ID string }
-			if err := p.call(ctx, "/zones?name="+url.QueryEscape(name), nil, &found); err != nil {
+			var found []struct{ ID string } // the API names zones in Unicode, unlike records
+			if err := p.call(ctx, "/zones?name="+url.QueryEscape(hostname.Unicode(name)), nil, &found); err != nil {
 				return "", err
 			}
 			p.zones[name] = ""

@@ -12,10 +12,11 @@ import (
 	"time"
 )
 
-// cloudflareAPI imitates the calls of Cloudflare's API for the zone example.com.
+// cloudflareAPI imitates the calls of Cloudflare's API for the zones example.com and bücher.example.
 type cloudflareAPI struct {
 	records []cloudflareRecord
 	lastID  int
+	quota   int // of records; 0 is no limit
 	// retryAfter, if set, makes the next write exceed the rate limit. limited counts the calls from then on.
 	retryAfter *string
 	limited    int
@@ -32,7 +33,7 @@ func (c *cloudflareAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Retry-After", *c.retryAfter)
 		w.WriteHeader(http.StatusTooManyRequests)
 		return
-	case r.URL.Path == "/zones" && r.FormValue("name") == "example.com":
+	case r.URL.Path == "/zones" && slices.Contains([]string{"example.com", "bücher.example"}, r.FormValue("name")):
 		result = []cloudflareRecord{{ID: "z"}}
 	case r.URL.Path == "/zones/z/dns_records":
 		result = slices.DeleteFunc(slices.Clone(c.records), func(record cloudflareRecord) bool { return record.Name != r.FormValue("name") })
@@ -68,6 +69,9 @@ func (c *cloudflareAPI) apply(b batch) bool {
 		c.lastID++
 		r.ID = fmt.Sprint(c.lastID)
 		next = append(next, r)
+	}
+	if c.quota > 0 && len(next) > c.quota {
+		return false
 	}
 	c.records = next
 	return true
@@ -177,5 +181,56 @@ func TestCloudflaresRateLimitEndsTheCalls(t *testing.T) {
 		if !ok || limit.Wait != want || next == nil || api.limited != 1 {
 			t.Errorf("Retry-After %q: %#v, then %v, after %d refusals; want one, and a wait of %v", header, err, next, api.limited, want)
 		}
+	}
+}
+
+func TestAHostFollowsItsAddressesInAFullZone(t *testing.T) {
+	const a, b, c, a6, b6 = "192.0.2.1 ", "192.0.2.2 ", "192.0.2.3 ", "2001:db8::1 ", "2001:db8::2 "
+	for name, test := range map[string]struct {
+		own, goal, want string
+		isRefused       bool
+	}{
+		"an address changes":        {own: a, goal: b, want: b},
+		"one of two changes":        {own: a + b, goal: b + c, want: b + c},
+		"two make way for one":      {own: a + b, goal: c, want: c},
+		"both families change":      {own: a + a6, goal: b6 + b, want: b + b6},
+		"IPv4 replaces IPv6":        {own: a6, goal: b, want: b},
+		"there is room for one":     {own: a, goal: b + c, want: b, isRefused: true},
+		"that room goes to IPv4":    {own: a6, goal: b6 + b, want: b, isRefused: true},
+		"the only A stays":          {own: a, goal: b6, want: a, isRefused: true},
+		"a wanted record is no gap": {own: a, goal: a + b, want: a, isRefused: true},
+	} {
+		api := new(cloudflareAPI)
+		p := api.provider(t, "right")
+		keep(t, p, "example.com", Goal{Addresses: addrs(test.own), TTL: time.Minute})
+
+		api.quota = len(api.records)
+		s, _, err := Keep(t.Context(), p, "example.com", Goal{Addresses: addrs(test.goal), TTL: time.Minute}, permitAll)
+		if want := strings.TrimSpace(test.want); addressesOf(s) != want || (err != nil) != test.isRefused {
+			t.Errorf("%s: got %s (%v), want %s", name, addressesOf(s), err, want)
+		}
+		if len(s.claims) != len(s.Records) || len(s.Foreign(Goal{})) > 0 {
+			t.Errorf("%s: the claims %v don't match the records %v", name, s.claims, s.Records)
+		}
+	}
+}
+
+func TestAFullZoneGivesUpOnlyAdoptedRecordsAndKeepsTheProxy(t *testing.T) {
+	for adopt, want := range map[string]string{"": "192.0.2.9", "192.0.2.9": "192.0.2.1"} {
+		api := &cloudflareAPI{quota: 2, records: []cloudflareRecord{
+			{ID: "old", Type: "A", Name: "shop.example.com", Content: "192.0.2.9", TTL: 1, Proxied: true},
+		}}
+		s := keep(t, api.provider(t, "right"), "shop.example.com", Goal{Addresses: addrs("192.0.2.1"), Adopt: addrs(adopt), TTL: time.Minute})
+		if addressesOf(s) != want || !s.Records[0].proxied {
+			t.Errorf("adopting %q: got %+v, want a proxied %s", adopt, s.Records, want)
+		}
+	}
+}
+
+func TestCloudflareNamesZonesInUnicodeAndRecordsInASCII(t *testing.T) {
+	api := new(cloudflareAPI)
+	keep(t, api.provider(t, "right"), "*.xn--bcher-kva.example", Goal{Addresses: addrs("192.0.2.1"), TTL: time.Minute})
+	if got := api.records[0].Name + " " + api.records[1].Name; got != "_wildcard._starling.xn--bcher-kva.example *.xn--bcher-kva.example" {
+		t.Errorf("the zone has %s", got)
 	}
 }

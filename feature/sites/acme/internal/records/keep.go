@@ -26,7 +26,8 @@ type RateLimited struct {
 }
 
 // Keep brings the records of a host as close to a goal as is safe. It removes records only after it has seen those that replace them.
-// permit is asked before each write.
+// If the provider refuses to add those, as a full zone does, it exchanges them in one transaction. That is second best, since name
+// servers may see its parts one by one. permit is asked before each write.
 //
 // It returns the last state that it has read, and the longest TTL of the goal and of the records that it has tried to retime or remove,
 // both also with an error. A refused addition does not stop the removals.
@@ -38,7 +39,7 @@ func Keep(ctx context.Context, p Provider, host string, g Goal, permit func(cont
 
 	var refusal error
 	longest := g.TTL
-	for _, plan := range []func(State, Goal) change{grow, shrink} {
+	for _, plan := range []func(State, Goal) change{grow, swap, shrink} {
 		c := plan(s, g)
 		if c.isEmpty() {
 			continue
@@ -57,6 +58,10 @@ func Keep(ctx context.Context, p Provider, host string, g Goal, permit func(cont
 			return s, longest, fmt.Errorf("read the changed records of %s: %w", host, err)
 		}
 		s = next
+	}
+
+	if grow(s, g).isEmpty() && shrink(s, g).isEmpty() {
+		return s, longest, nil
 	}
 	return s, longest, refusal
 }

@@ -107,6 +107,36 @@ func grow(s State, g Goal) change {
 	return c
 }
 
+// swap returns the change that puts missing records in the place of unwanted ones, one for one, so it needs no room in the zone. A
+// records come first, and only they replace A records: see [shrink].
+func swap(s State, g Goal) change {
+	var unwanted []netip.Addr
+	for _, r := range s.Records {
+		isOurs := s.isClaimed(r.Address) || slices.Contains(g.Adopt, r.Address)
+		if isOurs && !slices.Contains(g.Addresses, r.Address) {
+			unwanted = append(unwanted, r.Address)
+		}
+	}
+	slices.SortFunc(unwanted, netip.Addr.Compare)
+
+	c := change{ttl: g.TTL}
+	for _, a := range slices.SortedFunc(slices.Values(grow(s, g).add), netip.Addr.Compare) {
+		i := slices.IndexFunc(unwanted, func(old netip.Addr) bool { return a.Is4() || old.Is6() })
+		if i < 0 {
+			break
+		}
+
+		c.add = append(c.add, a)
+		if !s.isClaimed(a) {
+			c.claim = append(c.claim, a)
+		}
+		c.remove = append(c.remove, unwanted[i])
+		c.release = append(c.release, unwanted[i])
+		unwanted = slices.Delete(unwanted, i, i+1)
+	}
+	return c
+}
+
 // shrink returns the change that removes the cluster's unwanted records, as far as wanted ones exist in their place.
 //
 // Only an A record replaces an A record, since many clients lack IPv6. It also replaces an AAAA record: clients try those
