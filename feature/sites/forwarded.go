@@ -33,7 +33,7 @@ const maxProxies = 8
 func (s Site) originOf(r *http.Request, sender netip.Addr, header proxyHeader) origin {
 	trusted := s.TrustedProxies
 	o := origin{client: cmp.Or(header.visitor, sender), scheme: "http"}
-	if r.TLS != nil {
+	if r.TLS != nil || header.secure {
 		o.scheme = "https"
 	}
 	unnamed := s.ProxyProtocol && !header.visitor.IsValid()

@@ -99,12 +99,13 @@ func askToReconnect(w http.ResponseWriter, r *http.Request) {
 
 // sendElsewhere answers a request that has come by the wrong scheme, host or connection, and reports whether it has.
 func (s Site) sendElsewhere(w http.ResponseWriter, r *http.Request, host, scheme string) bool {
-	if s.TLS.Passthrough && r.TLS != nil {
-		http.Error(w, "starling: this host needs a connection of its own", http.StatusMisdirectedRequest)
+	isDecrypted := r.TLS != nil || scheme == "https"
+	if s.TLS.Passthrough && isDecrypted {
+		http.Error(w, "starling: this host needs a TLS connection of its own", http.StatusMisdirectedRequest)
 		return true
 	}
 
-	insecure := s.TLS.Passthrough || (s.TLS.On() && r.TLS == nil && scheme == "http")
+	insecure := s.TLS.Passthrough || (s.TLS.On() && !isDecrypted)
 	canonical := cmp.Or(s.CanonicalHost, host)
 	if !insecure && canonical == host {
 		return false

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 
 	"github.com/pires/go-proxyproto"
+	"github.com/pires/go-proxyproto/tlvparse"
 
 	"starling.dev/starling/internal/netutil"
 )
@@ -58,6 +60,8 @@ type proxyHeader struct {
 	present bool
 	// visitor is zero if the balancer names none, as for its own checks.
 	visitor netip.Addr
+	// secure says that the balancer has ended the visitor's TLS.
+	secure bool
 }
 
 // NetConn returns the wrapped connection.
@@ -86,11 +90,21 @@ func readProxyHeader(in *bufio.Reader) (proxyHeader, error) {
 		return proxyHeader{}, &net.OpError{Op: "read", Net: "tcp", Err: fmt.Errorf("read the PROXY header: %w", err)}
 	}
 
-	source, _, isTCP := header.TCPAddrs()
-	if !isTCP || header.Command.IsLocal() {
+	if header.Command.IsLocal() {
 		return proxyHeader{present: true}, nil
 	}
-	return proxyHeader{present: true, visitor: source.AddrPort().Addr().Unmap()}, nil
+
+	fields, _ := header.TLVs() // broken ones say nothing
+	content := proxyHeader{present: true, secure: slices.ContainsFunc(fields, reportsTLS)}
+	if source, _, isTCP := header.TCPAddrs(); isTCP {
+		content.visitor = source.AddrPort().Addr().Unmap()
+	}
+	return content, nil
+}
+
+// reportsTLS reports whether a field of a header says that the visitor has used TLS. The details of that may be missing.
+func reportsTLS(field proxyproto.TLV) bool {
+	return tlvparse.IsSSL(field) && field.Value[0]&tlvparse.PP2_BITFIELD_CLIENT_SSL != 0
 }
 
 // proxyHeaderOf returns the header of a connection that has been read from. It follows the method NetConn of wrappers, and accepts nil.

@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pires/go-proxyproto"
+
 	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/kinds/site/routing"
 )
@@ -202,4 +204,56 @@ func TestStalledUploadsThroughABalancerEvictNoOtherVisitor(t *testing.T) {
 			t.Errorf("%d connections of the quiet visitor and %d of the flood were closed, want 0 and 8", quiet.Load(), flood.Load())
 		}
 	})
+}
+
+// withFields returns visitorV2 with further fields.
+func withFields(t *testing.T, fields ...proxyproto.TLV) string {
+	t.Helper()
+	header, err := proxyproto.Read(bufio.NewReader(strings.NewReader(visitorV2)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := header.SetTLVs(fields); err != nil {
+		t.Fatal(err)
+	}
+	raw, err := header.Format()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(raw)
+}
+
+func TestABalancerThatEndsTLSSaysSoInItsHeader(t *testing.T) {
+	w := newWorld(t, nil)
+	w.pod("web", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header.Get("X-Forwarded-Proto")) })
+	secure, passed := behindBalancer("secure", to("/", "web")), behindBalancer("passed", to("/", "web"))
+	secure.TLS.Secret, passed.TLS.Passthrough = "secure", true
+	gullible := behindBalancer("gullible", to("/", "web"))
+	gullible.TrustedProxies = ranges("127.0.0.0/8")
+	w.serve(behindBalancer("shop", to("/", "web")), secure, passed, gullible)
+
+	ssl := func(value string) proxyproto.TLV {
+		return proxyproto.TLV{Type: proxyproto.PP2_TYPE_SSL, Value: []byte(value)}
+	}
+	withTLS, withoutTLS := ssl("\x01\x00\x00\x00\x00"+"\x21\x00\x07TLSv1.3"), ssl("\x00\x00\x00\x00\x00")
+	padding := proxyproto.TLV{Type: proxyproto.PP2_TYPE_NOOP, Value: make([]byte, 2*proxyHeaderBuffer)}
+	local := strings.Replace(withFields(t, withTLS), signatureV2+"\x21", signatureV2+"\x20", 1)
+
+	for _, tt := range []struct{ name, sender, header, host, want string }{
+		{"TLS", balancer, withFields(t, withTLS), "shop", "https"},
+		{"a long header", balancer, withFields(t, padding, withTLS), "shop", "https"},
+		{"no version of TLS", balancer, withFields(t, ssl("\x01\x00\x00\x00\x00")), "shop", "https"},
+		{"no TLS", balancer, withFields(t, withoutTLS), "shop", "http"},
+		{"an empty field", balancer, withFields(t, ssl("")), "shop", "http"},
+		{"no field", balancer, visitorV2, "shop", "http"},
+		{"LOCAL", balancer, local, "shop", "http"},
+		{"a site with a certificate", balancer, withFields(t, withTLS), "secure", "https"},
+		{"that site without TLS", balancer, withFields(t, withoutTLS), "secure", "308"},
+		{"a site whose pods end TLS", balancer, withFields(t, withTLS), "passed", "421"},
+		{"a sender that only another site trusts", bystander, withFields(t, withTLS), "shop", "400"},
+	} {
+		if got := exchange(dialFrom(t, tt.sender, w.http, tt.header), tt.host); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
 }
