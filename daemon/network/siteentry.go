@@ -43,9 +43,7 @@ func siteEntry(o *lifecycle.Object) sites.Site {
 		route.PodTLS.On = f.Bool(r.At + ".https.enabled")
 		route.PodTLS.ServerName = f.String(r.At + ".https.name")
 		route.PodTLS.Roots = f.String(r.At + ".https.trust")
-		if !f.Bool(r.At + ".noTimeout") {
-			route.Timeout = f.Duration(r.At + ".timeout")
-		}
+		route.Timeout, route.GRPCTimeout = r.Timeouts(f)
 		for _, name := range slices.Sorted(maps.Keys(r.Weights)) {
 			route.Backends = append(route.Backends, sites.Backend{Service: name, Weight: r.Weights[name]})
 		}

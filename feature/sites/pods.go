@@ -196,7 +196,7 @@ func (p *pods) send(w http.ResponseWriter, r *http.Request, a *attempt, to choic
 	default:
 	}
 
-	answer, err := p.client.Send(w, r, backendOf(a.visit, to), a.visit.route.Timeout)
+	answer, err := p.client.Send(w, r, backendOf(a.visit, to), a.visit.route.timeoutFor(r))
 	aborted := !p.attempts.commit(a)
 	switch {
 	case aborted && !a.repeatable:

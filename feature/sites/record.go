@@ -18,7 +18,7 @@ func (p *pods) record(v visit, pod netip.AddrPort, r *http.Request, answer *forw
 	case err == nil:
 		e.result, e.status = resultOf(r, answer.Response), answer.StatusCode
 		p.conclude(v, pod, causeOf(answer.Response, nil, t.http2), began, now)
-	case abandoned(r, err, now.Sub(began)):
+	case abandoned(r, err, now.Sub(began)) && !v.route.mayStayQuiet(r):
 		// A long poll looks the same, but does so in each revision. The breaker has no such comparison.
 		e.result = traffic.Abandoned
 		if !forward.Unsent(err) {

@@ -42,6 +42,8 @@ type Route struct {
 	HTTP2    bool          // pods get HTTP/2 instead of HTTP/1.1
 	Timeout  time.Duration // for the pod to begin its answer, from the last progress of the request; 0 is no limit
 	Retries  int           // number of additional pods to try
+	// GRPCTimeout replaces Timeout for calls of gRPC.
+	GRPCTimeout time.Duration `json:",omitzero"`
 	// PodTLS encrypts the connections to the pods.
 	PodTLS forward.TLS `json:",omitzero"`
 	// Options is nil if requests go to the pods as they are.

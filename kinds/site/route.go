@@ -44,6 +44,20 @@ func Routes(f api.Fields) (list []Route) {
 	return list
 }
 
+const defaultTimeout = 30 * time.Second
+
+// Timeouts returns the route's limits for the beginning of a response: that of ordinary requests, and that of gRPC. 0 is no limit.
+func (r Route) Timeouts(f api.Fields) (requests, grpc time.Duration) {
+	timeout := f.Duration(r.At + ".timeout")
+	switch {
+	case f.Bool(r.At + ".noTimeout"):
+		return 0, 0
+	case timeout == defaultTimeout:
+		return timeout, 0
+	}
+	return timeout, timeout
+}
+
 func (r Route) redirects() bool { return api.Below(r.At, groupRedirects) }
 
 // isExact reports whether a route is a redirect for its path alone.
@@ -67,9 +81,10 @@ func routeFields(at string, required bool) []api.Field {
 			Doc: "The percentage of the requests that this deployment or service receives instead, at the same port. The share of one without ready pods goes to the others."},
 		{Path: at + ".protocol", Type: api.TypeString, Default: `"http1"`, Enum: []string{ProtocolHTTP1, ProtocolHTTP2},
 			Doc: "The protocol for requests to the pods: HTTP/1.1, which WebSockets need, or HTTP/2 without TLS, which gRPC needs."},
-		{Path: at + ".timeout", Type: api.TypeDuration, Default: `"30s"`,
+		{Path: at + ".timeout", Type: api.TypeDuration, Default: api.Duration(defaultTimeout),
 			Doc: "The time limit for the beginning of a pod's response, from the last byte of the request. The rest of the response " +
-				"has no limit. An upload that pauses for this long gets 408."},
+				"has no limit. An upload that pauses for this long gets 408. With protocol http2, the value 30s does not apply to gRPC, " +
+				"whose streams may be quiet for any time. Other values do."},
 		{Path: at + ".retries", Type: api.TypeInt, Default: "2",
 			Doc: "How many other pods are tried after a failed request. If a pod may have acted on it, only a GET, HEAD, OPTIONS or TRACE without a body is retried."},
 	}

@@ -74,6 +74,9 @@ func (b Backend) dial(ctx context.Context) (*net.TCPConn, net.Conn, error) {
 		return nil, nil, err
 	}
 	limitUnsent(tcp)
+	if b.HTTP2 {
+		limitUnacknowledged(tcp)
+	}
 	if !b.TLS.On {
 		return tcp, tcp, nil
 	}

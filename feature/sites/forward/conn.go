@@ -62,6 +62,18 @@ func limitUnsent(tcp *net.TCPConn) {
 	}
 }
 
+// maxUnacknowledged is how long a connection of HTTP/2 outlasts its backend's machine. A stream may have no timeout, and the kernel
+// would retransmit for a quarter of an hour. Pings can't do this job, since servers of gRPC close a connection that sends many.
+const maxUnacknowledged = time.Minute
+
+// limitUnacknowledged applies maxUnacknowledged. It ignores errors, since the connection works without the limit.
+func limitUnacknowledged(tcp *net.TCPConn) {
+	if raw, err := tcp.SyscallConn(); err == nil {
+		millis := int(maxUnacknowledged.Milliseconds())
+		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, millis) })
+	}
+}
+
 // drop closes a connection. It resets one that has unsent bytes, which the kernel would keep for as long as the backend does not read.
 func drop(tcp *net.TCPConn, raw syscall.RawConn) {
 	unsent := 0
