@@ -58,3 +58,24 @@ func TestKernelKeepsNothingOfAnAbandonedUpload(t *testing.T) {
 		t.Errorf("the backend's connection ends with %v, want a reset", err)
 	}
 }
+
+// A stream without a timeout would otherwise wait for a lost machine for a quarter of an hour.
+func TestKernelGivesUpOnASilentBackendOfHTTP2(t *testing.T) {
+	to := backendAt(newScript(t))
+	to.HTTP2 = true
+	tcp, _, err := to.dial(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tcp.Close()
+
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var millis int
+	_ = raw.Control(func(fd uintptr) { millis, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) })
+	if millis != 60_000 {
+		t.Errorf("the kernel gives up after %d ms (%v), want a minute", millis, err)
+	}
+}
