@@ -30,6 +30,8 @@ type Field struct {
 	// Spell returns the usual spelling of a string, or of an item of a list of strings, such as a host
 	// name in lower case. It returns invalid text as it is. It may be nil.
 	Spell func(string) string
+	// Show returns the spelling that a list of objects shows for an item of a list of strings. It may be nil.
+	Show func(string) string
 	// Computed describes, for people, a default that depends on other fields. [Table.Complete]
 	// computes it.
 	Computed string

@@ -23,6 +23,7 @@ func TestColumnsOfKinds(t *testing.T) {
 		{&apiv1.Object{Key: shop("Pod"), Fields: map[string]string{"spec.parent.object": `"deployment/shop/web"`, "spec.parent.revision": "7"}},
 			[]string{"PARENT", "deployment/shop/web@7"}},
 		{&apiv1.Object{Key: shop("Site"), Fields: map[string]string{"spec.hosts": `["a.example","b.example"]`}}, []string{"HOSTS", "a.example,b.example"}},
+		{&apiv1.Object{Key: shop("Site"), Fields: map[string]string{"spec.hosts": `["*.xn--bcher-kva.example"]`}}, []string{"*.bücher.example"}},
 	} {
 		got := style().Objects([]*apiv1.Object{c.o}, c.o.GetKey().GetKind() == "Pod")
 		for _, w := range c.want {

@@ -139,7 +139,14 @@ func (s Style) cell(kind, path string, o *apiv1.Object) string {
 	if t := value.Time(""); !t.IsZero() {
 		return t.Format(time.RFC3339)
 	}
-	if text := cmp.Or(value.String(""), strings.Join(value.Strings(""), ",")); text != "" {
+
+	items := slices.Clone(value.Strings(""))
+	if field, _ := s.kinds().FieldOf(kind, path); field.Show != nil {
+		for i, item := range items {
+			items[i] = field.Show(item)
+		}
+	}
+	if text := cmp.Or(value.String(""), strings.Join(items, ",")); text != "" {
 		return text
 	}
 	return raw
