@@ -64,7 +64,7 @@ func certify(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 	f := in.Fields
 	expires, err := h.Certify(ctx, host.Certificate{
 		Secret: Secret(in.Key, f), Hosts: f.Strings("spec.hosts"),
-		Email: f.String("spec.tls.acme.email"), Directory: f.String("spec.tls.acme.directory"), Trust: f.String("spec.tls.acme.trust"),
+		Email: contactOf(f), Directory: f.String("spec.tls.acme.directory"), Trust: f.String("spec.tls.acme.trust"),
 		EABSecret: f.String(fieldEABSecret),
 		DNS: host.DNSChallenge{
 			Provider: f.String(fieldDNSProvider), Secret: f.String(fieldDNSSecret),

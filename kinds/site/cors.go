@@ -30,9 +30,14 @@ func corsRules(f api.Fields, at string, add api.Report) {
 // corsOf returns the settings that a route has or inherits, or nil.
 func corsOf(f api.Fields, r Route) *routing.CORS {
 	for _, at := range []string{r.At + ".cors", "spec.cors"} {
+		var origins []string
+		for _, origin := range f.Strings(at + ".origins") {
+			origins = append(origins, spellURL(origin))
+		}
+
 		if f.Has(at + ".origins") {
 			return &routing.CORS{
-				Origins: f.Strings(at + ".origins"), Methods: f.Strings(at + ".methods"), Headers: f.Strings(at + ".headers"),
+				Origins: origins, Methods: f.Strings(at + ".methods"), Headers: f.Strings(at + ".headers"),
 				Expose: f.Strings(at + ".expose"), Credentials: f.Bool(at + ".credentials"), MaxAge: f.Duration(at + ".maxAge"),
 			}
 		}

@@ -21,7 +21,7 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	} else if f.Bool(fieldPassthrough) {
 		scheme = "TLS, which its pods end"
 	}
-	clauses := []string{fmt.Sprintf("it serves %s by %s", finding.List(served(f)), scheme)}
+	clauses := []string{fmt.Sprintf("it serves %s by %s", finding.List(shownHosts(f)), scheme)}
 	if _, addresses := servicekind.PoolOf(of.Object); len(addresses) > 0 {
 		clauses[0] += fmt.Sprintf(", also at %v", addresses)
 	}

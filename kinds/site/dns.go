@@ -38,7 +38,7 @@ var recordFields = []api.Field{
 	{Path: fieldRecordsSecret, Type: api.TypeString,
 		Doc: "A secret of the same namespace, with the values that tls.acme.dns.secret has. They must allow changes of the hosts' A and " +
 			"AAAA records, and of the TXT records at and below _starling.ZONE, which say which records the cluster owns."},
-	{Path: fieldRecordsServer, Type: api.TypeString,
+	{Path: fieldRecordsServer, Type: api.TypeString, Spell: spellAddress,
 		Doc: "For rfc2136, the zone's primary server, as in ns1.example.com or 192.0.2.1:5353. Setting it takes the role privileged."},
 	{Path: fieldRecordsTTL, Type: api.TypeDuration, Computed: "1m",
 		Doc: "How long resolvers may cache the records, from 1s to 1h. Most plans of Cloudflare need 1m. A drain waits this long " +

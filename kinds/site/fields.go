@@ -37,7 +37,7 @@ func optionFields() []api.Field {
 			Doc: "Whether clients get this site's certificate if they name no host, or one without a certificate. Only one site can have it."},
 		{Path: groupRedirects + ".*.path", Type: api.TypeString, Required: true,
 			Doc: "The redirect applies to requests whose path begins with these segments, unless a route or redirect has a longer match."},
-		{Path: groupRedirects + ".*.to", Type: api.TypeString, Required: true,
+		{Path: groupRedirects + ".*.to", Type: api.TypeString, Required: true, Spell: spellURL,
 			Doc: "The URL or path to which visitors are sent. The rest of their path and their query are added."},
 		{Path: groupRedirects + ".*.permanent", Type: api.TypeBool,
 			Doc: "Whether the redirect has the status 308, which browsers remember, and not 307."},

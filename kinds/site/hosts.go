@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -48,5 +49,7 @@ func deriveTaken(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields) {
 
 // Takes reports whether a site that lists a host would get requests from one that lists theirs, which may be a wildcard.
 func Takes(host, theirs string) bool {
-	return strings.EqualFold(host, theirs) || strings.EqualFold(wildcardOf(host), theirs)
+	host = hostname.Canonical(host)
+	theirs = hostname.Canonical(theirs)
+	return host == theirs || wildcardOf(host) == theirs
 }

@@ -111,7 +111,8 @@ func optionRules(f api.Fields, at string, add api.Report) {
 			if strings.ContainsFunc(f.String(path), unicode.IsControl) {
 				add(path, "the value of a header must be one line")
 			}
-			if host, _, _ := strings.Cut(f.String(path), ":"); strings.EqualFold(name, "Host") && !(isHostName(host) && isPlain(f.String(path))) {
+			address := spellAddress(f.String(path))
+			if host, _, _ := strings.Cut(address, ":"); strings.EqualFold(name, "Host") && !(isHostName(host) && isPlain(address)) {
 				add(path, "%q is not the name of a host", f.String(path))
 			}
 		}

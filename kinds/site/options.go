@@ -28,6 +28,9 @@ func Options(site api.Key, f api.Fields, r Route) *routing.Options {
 		Allow: Ranges(f, from(".allow")), MaxBody: f.Bytes(from(".maxBody")), Compress: f.Bool(from(".compress")), Reserved: reserved(f),
 		Partial: f.Bool(r.At + ".partial"), RateLimit: rateLimitOf(site, f, r), CORS: corsOf(f, r), Aliases: f.String(FieldHeaderAliases),
 	}
+	if host, isSet := o.RequestHeaders["host"]; isSet {
+		o.RequestHeaders["host"] = spellAddress(host)
+	}
 	for _, kind := range f.Strings(from(".compressExcept")) {
 		o.CompressExcept = append(o.CompressExcept, strings.ToLower(kind))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/lifecycle/finding"
 )
@@ -41,7 +42,7 @@ func orderFindings(o *lifecycle.Object) (list []finding.Finding) {
 		list = append(list, finding.Finding{
 			Code: hostNotValidated, Severity: finding.Warning, Figures: map[string]string{"host": name, "retry": retry.Format(time.RFC3339)},
 			Sentence: fmt.Sprintf("%s gets no new certificate for %s: %s; it is retried at %s",
-				o.Key, name, reason, retry.Format("2006-01-02 15:04 MST")),
+				o.Key, hostname.Both(name), reason, retry.Format("2006-01-02 15:04 MST")),
 			Remedy: finding.Run(hostAdvice(o.Fields, name)+", or remove the host with %s.", "peer edit "+o.Key.String()),
 		})
 	}

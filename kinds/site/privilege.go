@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -41,7 +42,7 @@ func privilege(d *lifecycle.Draft, r lifecycle.Edited) string {
 		name := strings.ToLower(host)
 		for _, other := range byHost.FindAny(d.Cluster, table.Name, name, wildcardOf(name)) {
 			if !other.Deleted && other.Key.Namespace != r.Key.Namespace {
-				return fmt.Sprintf("%s needs another host than %s, which belongs to namespace %s", r.Key, host, other.Key.Namespace)
+				return fmt.Sprintf("%s needs another host than %s, which belongs to namespace %s", r.Key, hostname.Both(host), other.Key.Namespace)
 			}
 		}
 	}

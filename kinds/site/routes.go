@@ -68,9 +68,9 @@ func served(f api.Fields) []string {
 // exclusive returns a site's hosts, and the default certificate if it has that.
 func exclusive(f api.Fields) []string {
 	if f.Bool(fieldDefault) {
-		return append(slices.Clone(served(f)), "tls.default, which only one site can have,")
+		return append(shownHosts(f), "tls.default, which only one site can have,")
 	}
-	return served(f)
+	return shownHosts(f)
 }
 
 // end is a port that receives requests.

@@ -4,9 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/net/idna"
-
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/secret"
 )
@@ -36,8 +35,9 @@ var table = api.Table{
 		"if its grace, or that of all its volumes, is below 9s. With protocol http2, such a pod gets a new connection after 50ms without " +
 		"a response.",
 	Fields: slices.Concat([]api.Field{
-		{Path: "spec.hosts", Type: api.TypeStrings, Spell: spellHost,
-			Doc: "The site's host names, as in [shop.example.com, \"*.shop.example.com\"]. By default, all hosts that no other site names."},
+		{Path: "spec.hosts", Type: api.TypeStrings, Spell: spellHost, Show: hostname.Unicode,
+			Doc: "The site's host names, as in [shop.example.com, \"*.shop.example.com\"]. By default, all hosts that no other site " +
+				"names. An international name such as bücher.example is stored in ASCII, as xn--bcher-kva.example."},
 	}, routeFields("spec", false), []api.Field{
 		{Path: "spec.routes.*.path", Type: api.TypeString, Required: true,
 			Doc: "The route applies to requests whose path begins with these segments. The longest match wins."},
@@ -85,20 +85,6 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	recordRules(f, add)
 	errorPageRules(f, add)
 	maintenanceRules(f, add)
-}
-
-// spellHost returns a host name as clients send it: in lower case, in ASCII, and without a dot at its end.
-func spellHost(text string) string {
-	name := strings.TrimPrefix(text, "*.")
-	if isHostName(name) {
-		return text
-	}
-
-	ascii, err := idna.Lookup.ToASCII(strings.TrimSuffix(name, "."))
-	if err != nil {
-		return text
-	}
-	return strings.TrimSuffix(text, name) + ascii
 }
 
 func isHostName(s string) bool {

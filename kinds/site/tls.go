@@ -46,7 +46,7 @@ func tlsFields() []api.Field {
 		{Path: fieldDNSSecret, Type: api.TypeString,
 			Doc: "A secret of the same namespace. Its values are token for cloudflare; keyName, key and optionally algorithm for rfc2136; " +
 				"username and password for a webhook that needs them. The key is a TSIG key in base64, by default for hmac-sha256."},
-		{Path: fieldDNSServer, Type: api.TypeString,
+		{Path: fieldDNSServer, Type: api.TypeString, Spell: spellAddress,
 			Doc: "For rfc2136, the zone's primary server, as in ns1.example.com or 192.0.2.1:5353. " +
 				"For webhook, its URL, which may leave out https://. A webhook gets POST URL/present and URL/cleanup, with fqdn and " +
 				"value in JSON, and must keep the name's other values. Setting this or resolvers takes the role privileged, as does a " +
