@@ -274,3 +274,19 @@ func TestAForkOutlivesItsSource(t *testing.T) {
 		failsWith(t, err, "the project shop has no objects")
 	}
 }
+
+func TestAForkTakesInternationalHostsAsTyped(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Site shop/web", "hosts: [bücher.example], to: 'web:80'"))
+	m.admin.fork(&apiv1.ForkRequest{Source: "shop", Name: "pr", Hosts: []string{"Bücher.example=pr.bücher.example"}})
+
+	got, err := m.admin.Get(t.Context(), &apiv1.GetRequest{Kind: "Site", Namespace: "pr", Name: "web", Urls: true})
+	must(t, err)
+	site := got.GetObjects()[0]
+	if hosts := site.GetFields()["spec.hosts"]; hosts != `["pr.xn--bcher-kva.example"]` {
+		t.Errorf("the fork has the hosts %s", hosts)
+	}
+	if urls := site.GetUrls(); !slices.Equal(urls, []string{"http://pr.bücher.example/"}) {
+		t.Errorf("the fork has the URLs %q", urls)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/service"
@@ -156,10 +157,11 @@ func (u *URLs) origins(o *lifecycle.Object) (list []string) {
 		scheme = "https"
 	}
 	if canonical := o.Fields.String("spec.canonicalHost"); canonical != "" {
-		return []string{scheme + "://" + canonical}
+		return []string{scheme + "://" + hostname.Unicode(canonical)}
 	}
 
 	for _, host := range o.Fields.Strings("spec.hosts") {
+		host = hostname.Unicode(host)
 		if !strings.HasPrefix(host, "*.") {
 			host = scheme + "://" + host
 		}

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/projects/forks/confine"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
@@ -101,7 +102,8 @@ func hostsFor(c lifecycle.Cluster, f fork.Fork, values []string) (map[string]str
 	named, firsts, taken := hostsIn(c, f)
 	hosts := map[string]string{}
 	for _, value := range slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == none }) {
-		theirs, ours, isPair := strings.Cut(strings.ToLower(value), "=")
+		theirs, ours, isPair := strings.Cut(value, "=")
+		theirs, ours = hostname.Canonical(theirs), hostname.Canonical(ours)
 		if !isPair {
 			ours = theirs
 		}

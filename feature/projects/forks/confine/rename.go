@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/kinds/project/fork"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle/finding"
@@ -61,7 +62,7 @@ func (r renamer) rename(s *spec) {
 			changed = append(changed, path)
 		}
 		for _, host := range r.hosts {
-			if strings.Contains(before, "//"+host) {
+			if strings.Contains(before, "//"+host) || strings.Contains(before, "//"+hostname.Unicode(host)) {
 				s.note("%s still has a URL of %s, which may lead the fork's visitors to its source", path, host)
 			}
 		}
