@@ -2178,6 +2178,7 @@ type UpdateRequest struct {
 	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
 	NoSnapshot    bool                   `protobuf:"varint,4,opt,name=no_snapshot,json=noSnapshot,proto3" json:"no_snapshot,omitempty"`
 	TrialMs       int64                  `protobuf:"varint,5,opt,name=trial_ms,json=trialMs,proto3" json:"trial_ms,omitempty"` // how long the rollout may stall; see ApplyRequest
+	Containers    []string               `protobuf:"bytes,6,rep,name=containers,proto3" json:"containers,omitempty"`           // of the key's workload; none stands for all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2245,6 +2246,13 @@ func (x *UpdateRequest) GetTrialMs() int64 {
 		return x.TrialMs
 	}
 	return 0
+}
+
+func (x *UpdateRequest) GetContainers() []string {
+	if x != nil {
+		return x.Containers
+	}
+	return nil
 }
 
 type RollbackWithDataRequest struct {
@@ -12142,14 +12150,17 @@ const file_starling_proto_rawDesc = "" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06undone\x18\x02 \x01(\bR\x06undone\x124\n" +
 	"\aapplied\x18\x03 \x01(\v2\x1a.starling.v1.ApplyResponseR\aapplied\x12\x16\n" +
-	"\x06report\x18\x04 \x01(\tR\x06report\"\xa1\x01\n" +
+	"\x06report\x18\x04 \x01(\tR\x06report\"\xc1\x01\n" +
 	"\rUpdateRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\tR\x06author\x12\x1f\n" +
 	"\vno_snapshot\x18\x04 \x01(\bR\n" +
 	"noSnapshot\x12\x19\n" +
-	"\btrial_ms\x18\x05 \x01(\x03R\atrialMs\"g\n" +
+	"\btrial_ms\x18\x05 \x01(\x03R\atrialMs\x12\x1e\n" +
+	"\n" +
+	"containers\x18\x06 \x03(\tR\n" +
+	"containers\"g\n" +
 	"\x17RollbackWithDataRequest\x128\n" +
 	"\brollback\x18\x01 \x01(\v2\x1c.starling.v1.RollbackRequestR\brollback\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\bR\x04plan\"\xb3\x02\n" +

@@ -121,7 +121,7 @@ type Config struct {
 	Meter *usage.Meter
 	Sites metrics.Sites
 	// PlanUpdate returns the change that gives a project, or the tags of one deployment, their new images.
-	PlanUpdate func(context.Context, api.Key) (projects.Change, error)
+	PlanUpdate func(ctx context.Context, key api.Key, containers ...string) (projects.Change, error)
 }
 
 // Server implements the service. Its only state is a cache of answers, the machines' findings, and its one-off commands.

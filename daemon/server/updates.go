@@ -19,7 +19,7 @@ func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.A
 	if key.Namespace == "" || s.cfg.PlanUpdate == nil {
 		return nil, rpc.Error(api.Errorf(api.Invalid, "an update needs a project, and a peer that reaches registries"))
 	}
-	change, err := s.cfg.PlanUpdate(ctx, key)
+	change, err := s.cfg.PlanUpdate(ctx, key, req.GetContainers()...)
 	if err != nil {
 		return nil, rpc.Error(err)
 	}

@@ -90,7 +90,16 @@ func undone(s *subject, now time.Time) finding.Finding {
 	return f
 }
 
-func updateCommand(s *subject) string { return "peer update " + s.key.String() }
+// updateCommand returns the command that updates the containers which follow the schedule.
+func updateCommand(s *subject) string {
+	command := "peer update " + s.key.String()
+	if len(s.fields.Keys("spec.containers")) > 1 {
+		for _, c := range s.containers {
+			command += " -c " + c.name
+		}
+	}
+	return command
+}
 
 func blocked(s *subject, now time.Time) finding.Finding {
 	cause, _, _ := strings.Cut(rpc.Message(s.obstacle), "\n") // further lines advise a person's apply

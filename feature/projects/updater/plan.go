@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/lifecycle/finding"
 	"starling.dev/starling/peer"
 )
 
@@ -23,14 +24,19 @@ import (
 var errNotLoaded = errors.New("no machine has this image; load it with `peer image load -f FILE`")
 
 // Plan returns the update of a project's tags, whatever the schedules, and pulls its images. A key with a name limits it to the tags of
-// that workload. It has no edits if no tag has moved.
-func (u *Updater) Plan(ctx context.Context, key api.Key) (projects.Change, error) {
+// that workload, or of some of its containers. It has no edits if no tag has moved.
+func (u *Updater) Plan(ctx context.Context, key api.Key, containers ...string) (projects.Change, error) {
 	var all group
 	if err := u.cfg.Query(ctx, func(c *peer.Core) { all = requested(c, key) }); err != nil {
 		return projects.Change{}, err
 	}
 
 	named := slices.DeleteFunc(slices.Clone(all), func(s *subject) bool { return key.Name != "" && s.key != key })
+	for _, s := range named {
+		if err := s.limitTo(containers); err != nil {
+			return projects.Change{}, err
+		}
+	}
 	if len(named.tags()) == 0 {
 		const format = "found no deployment, job or single pod with a tag in %s; `peer deploy` rolls out a new build"
 		return projects.Change{}, api.Errorf(api.NotFound, format, path.Join(key.Namespace, key.Name))
@@ -51,6 +57,22 @@ func (u *Updater) Plan(ctx context.Context, key api.Key) (projects.Change, error
 		return change, err
 	}
 	return change, fault
+}
+
+// limitTo drops all but some containers. Without any, it keeps all.
+func (s *subject) limitTo(containers []string) error {
+	if len(containers) == 0 {
+		return nil
+	}
+
+	all := s.fields.Keys("spec.containers")
+	for _, name := range containers {
+		if !slices.Contains(all, name) {
+			return api.Errorf(api.NotFound, "%s has no container %s; it has %s", s.key, name, finding.List(all))
+		}
+	}
+	s.containers = slices.DeleteFunc(s.containers, func(c container) bool { return !slices.Contains(containers, c.name) })
+	return nil
 }
 
 // requested returns the workloads of a project that an update may change. One that would run its work again counts only if the key names

@@ -1,6 +1,7 @@
 package specs
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,7 @@ const updateHelp = "Give the workloads of a project the images that their tags h
 // UpdateCommand returns `peer update`.
 func UpdateCommand(c *command.Parts) *cobra.Command {
 	var note string
+	var containers []string
 	timeout := defaultTimeout
 	cmd := &cobra.Command{
 		Use: "update PROJECT|OBJ", Short: "Roll out the newest images of a project's tags",
@@ -32,20 +34,12 @@ func UpdateCommand(c *command.Parts) *cobra.Command {
 		ValidArgsFunction: c.Complete.Object,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			project, err := c.Keys.ProjectToChange(ctx, args)
-			key := &apiv1.Key{Namespace: project}
-			if project == "" && err == nil {
-				key, err = c.Keys.OneObject(ctx, args)
-			}
+			key, containers, err := updateTarget(ctx, c, args, containers)
 			if err != nil {
 				return err
 			}
-			if _, follows := kinds.Catalog().FieldOf(key.GetKind(), api.Child(update.Images, "any")); key.GetName() != "" && !follows {
-				const format = "%s is no project and no workload; `peer apps` lists those, and `peer upgrade` updates Starling itself"
-				return fmt.Errorf(format, c.Keys.Shown(client.KeyOf(key)))
-			}
 
-			req := &apiv1.UpdateRequest{Key: key, Message: note, Author: c.Conn.Author(), TrialMs: timeout.Milliseconds()}
+			req := &apiv1.UpdateRequest{Key: key, Containers: containers, Message: note, Author: c.Conn.Author(), TrialMs: timeout.Milliseconds()}
 			_, req.NoSnapshot = snapshotChoice(cmd)
 			result := "updated"
 			err = session(c, timeout).Revise(ctx, key.GetNamespace(), true, func() (*apiv1.ApplyResponse, error) {
@@ -64,5 +58,33 @@ func UpdateCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().Bool("snapshot", true, "first take snapshots of the volumes that the updated workloads and their dependencies use")
 	cmd.Flags().Var(command.Duration{To: &timeout}, "timeout", stallUsage)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	cmd.Flags().StringSliceVarP(&containers, "container", "c", nil, "only these containers (default: all, or that of a Compose service)")
 	return cmd
+}
+
+// updateTarget returns the project or the workload to update, and the containers. A Compose service that shares a pod stands for its own.
+func updateTarget(ctx context.Context, c *command.Parts, args, containers []string) (*apiv1.Key, []string, error) {
+	project, err := c.Keys.ProjectToChange(ctx, args)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case project != "" && len(containers) > 0:
+		return nil, nil, fmt.Errorf("%s is a project, and --container needs a workload, as in %[1]s/web", project)
+	case project != "":
+		return &apiv1.Key{Namespace: project}, nil, nil
+	}
+
+	var own string
+	key, err := c.Keys.OneWorkload(ctx, args, &own)
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, follows := kinds.Catalog().FieldOf(key.GetKind(), api.Child(update.Images, "any")); !follows {
+		const format = "%s is no project and no workload; `peer apps` lists those, and `peer upgrade` updates Starling itself"
+		return nil, nil, fmt.Errorf(format, c.Keys.Shown(client.KeyOf(key)))
+	}
+	if len(containers) == 0 && own != "" {
+		containers = []string{own}
+	}
+	return key, containers, nil
 }
