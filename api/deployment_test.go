@@ -25,6 +25,9 @@ func fitDeployment(t *rapid.T, f api.Fields) {
 	if len(f.Keys("spec.update")) > 0 {
 		f["spec.update.schedule"], f["spec.update.timeZone"], f["spec.update.minAge"] = `"0 4 * * *"`, `"UTC"`, `"1h"`
 	}
+	if f.Has("spec.update.except") {
+		f["spec.update.except"] = api.List(f.Keys("spec.containers")...)
+	}
 
 	scales := len(f.Sub("spec.scale")) > 0 && len(f.Keys("spec.volumes")) == 0
 	maps.DeleteFunc(f, func(path, _ string) bool { return api.Below(path, "spec.scale") })

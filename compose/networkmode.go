@@ -93,6 +93,15 @@ func (p *conversion) waitsForOwnPod(s types.ServiceConfig, owner string, seen ma
 
 // joinGuests adds the guests to the deployments of their hosts.
 func (p *conversion) joinGuests() {
+	byHost := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(p.guests)) {
+		owner := p.hostOf(p.source.Services[name]).Name
+		byHost[owner] = append(byHost[owner], name)
+	}
+	for _, owner := range slices.Sorted(maps.Keys(byHost)) {
+		p.joinUpdates(owner, byHost[owner], p.Objects[p.workload(p.source.Services[owner])])
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.guests)) {
 		guest, owner := p.source.Services[name], p.hostOf(p.source.Services[name])
 		shared := p.Objects[p.workload(owner)]

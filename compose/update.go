@@ -16,11 +16,11 @@ const updateExtension = "x-update"
 
 // convertUpdate converts x-update, or else a pull_policy with an interval, which only reports. The rules of deployments check the values.
 func convertUpdate(s *service) {
-	setting, given := updateExtension, s.in.Extensions[updateExtension]
+	setting, given := updateSetting(s.in), s.in.Extensions[updateExtension]
 	if policy, every, err := s.in.GetPullPolicy(); err == nil && policy == types.PullPolicyRefresh && every > 0 {
 		s.in.PullPolicy = ""
 		if given == nil {
-			setting, given = "pull_policy", map[string]any{"schedule": scheduleFor(every), "mode": update.ModeReport}
+			given = map[string]any{"schedule": scheduleFor(every), "mode": update.ModeReport}
 		}
 	}
 
@@ -32,8 +32,6 @@ func convertUpdate(s *service) {
 	case given == nil:
 	case s.job:
 		s.omit(setting, "a job does not follow its tag")
-	case s.guest:
-		s.omit(setting, "it runs in the pod of %s, and is updated as that is", s.hostOf(s.in).Name)
 	case len(values) == 0 || slices.ContainsFunc(slices.Collect(maps.Keys(values)), isUnknown):
 		s.omit(setting, `it takes only schedule, timeZone, minAge and mode, as in {schedule: "0 4 * * *"}`)
 	default:
@@ -47,6 +45,45 @@ func convertUpdate(s *service) {
 			s.omit("pull_policy", "x-update chooses the image, after a snapshot")
 		}
 	}
+}
+
+// joinUpdates gives a shared pod the update of its first service that has one, the host before the guests. The containers of the
+// other services keep their images, unless those have the same settings. It must run before the guests join the pod.
+func (p *conversion) joinUpdates(owner string, guests []string, shared api.Fields) {
+	var except []string
+	leader, settings := owner, shared.Sub(update.Settings)
+	if len(settings) == 0 {
+		except = shared.Keys("spec.containers")
+	}
+
+	for _, name := range guests {
+		own := p.guests[name].Sub(update.Settings)
+		if len(settings) == 0 {
+			leader, settings = name, own
+		}
+		if len(own) > 0 && maps.Equal(own, settings) {
+			continue
+		}
+
+		except = append(except, guestContainer(name))
+		maps.DeleteFunc(p.guests[name], func(path, _ string) bool { return api.Below(path, update.Settings) })
+		if len(own) > 0 {
+			const format = "it shares a pod with %s, which has other settings, so it keeps its image; give both the same %s"
+			place{p, "services." + name}.omit(updateSetting(p.source.Services[name]), format, leader, updateExtension)
+		}
+	}
+
+	if len(settings) > 0 && len(except) > 0 {
+		shared[update.FieldExcept] = api.List(except...)
+	}
+}
+
+// updateSetting returns the setting from which a service has its update.
+func updateSetting(s types.ServiceConfig) string {
+	if s.Extensions[updateExtension] == nil {
+		return "pull_policy"
+	}
+	return updateExtension
 }
 
 // scheduleFor returns a schedule whose times are at most an interval apart, and at least a minute.

@@ -232,3 +232,50 @@ func TestAnUpdateChecksItsVolumesAfterThePull(t *testing.T) {
 	f.build = 1
 	f.after(3, 0, []int{0, 0, 0}, update.CodeBlocked)
 }
+
+// sharedPod returns a deployment whose container db follows no schedule, although it has the tag of app.
+func sharedPod(settings string) string {
+	const format = `{kind: Deployment, name: web, spec: {update: {schedule: "* * * * *", except: [db], %s},
+  containers: {app: {image: %q}, db: {image: %[2]q}}}}`
+	return fmt.Sprintf(format, settings, followedTag)
+}
+
+func (f *following) expectBuild(container string, build int) {
+	f.t.Helper()
+	for _, o := range f.leader().core.Objects("Pod") {
+		if got := o.Status().String("status.images." + container); !o.Deleted && got != f.digest(build) {
+			f.t.Fatalf("%s runs %s, want build %d", container, got, build)
+		}
+	}
+}
+
+func TestAnUpdateLeavesExceptedContainersAlone(t *testing.T) {
+	f := newFollowing(t, sharedPod(""))
+	f.build = 1
+	f.after(4, 1, []int{1})
+	f.expectBuild("db", 0)
+
+	f.update(followerKey)
+	f.after(3, 1, []int{1})
+	f.expectBuild("db", 1)
+}
+
+func TestTheCommandForAReportedImageChangesOnlyItsContainer(t *testing.T) {
+	f := newFollowing(t, sharedPod("mode: report"))
+	f.build = 1
+	f.after(3, 0, []int{0}, update.CodeAvailable)
+	if found, _ := f.updater.Findings(t.Context()); found[0].Remedy.Command != "peer update deployment/web -c app" {
+		t.Errorf("the remedy is %q", found[0].Remedy.Command)
+	}
+
+	if _, err := f.updater.Plan(t.Context(), followerKey, "ap"); api.CodeOf(err) != api.NotFound {
+		t.Errorf("for an unknown container, got %v", err)
+	}
+	change, err := f.updater.Plan(t.Context(), followerKey, "app")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.write(f.leader(), change.Edits...)
+	f.after(3, 0, []int{1})
+	f.expectBuild("db", 0)
+}

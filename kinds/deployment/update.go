@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/project/update"
 	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/lifecycle"
@@ -25,6 +26,8 @@ var updateFields = []api.Field{
 	{Path: update.FieldMode, Type: api.TypeString, Computed: update.ModeApply,
 		Enum: []string{update.ModeApply, update.ModeReport},
 		Doc:  "Whether a new image is rolled out, or only reported. With report, the first check does not wait for the schedule."},
+	{Path: update.FieldExcept, Type: api.TypeStrings, Since: level.Privacy,
+		Doc: "The containers that keep their images, even if another one has the same tag. `peer update` can still change them."},
 
 	{Path: update.Found + ".*", Type: api.TypeStrings,
 		Doc: "The new image, and when it was first seen."},
@@ -78,14 +81,21 @@ func checkUpdate(f api.Fields, add api.Report) {
 	}
 	schedule.Check(f, update.Settings, add)
 	add.DurationRange(f, update.FieldMinAge, 0, 365*24*time.Hour)
+
+	containers := fields.PodSpec(f).Containers().Keys()
+	for _, name := range f.Strings(update.FieldExcept) {
+		if !slices.Contains(containers, name) {
+			add(update.FieldExcept, "%q is no container of the deployment; it has %s", name, finding.List(containers))
+		}
+	}
 }
 
 // followsNothing warns if spec.update has no effect.
 func followsNothing(r lifecycle.Edited) []string {
-	hasTag := func(container string) bool { return update.IsInRegistry(update.Tag(r.After, container)) }
+	follows := func(container string) bool { return update.Follows(r.After, container) }
 	containers := fields.PodSpec(r.After).Containers().Keys()
-	if r.Key.Kind != table.Name || !r.Given.Has(update.FieldSchedule) || slices.ContainsFunc(containers, hasTag) {
+	if r.Key.Kind != table.Name || !r.Given.Has(update.FieldSchedule) || slices.ContainsFunc(containers, follows) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s: spec.update has no effect, since each image has a digest or begins with localhost/", r.Key)}
+	return []string{fmt.Sprintf("%s: spec.update has no effect, since each image has a digest, begins with localhost/ or is excepted", r.Key)}
 }

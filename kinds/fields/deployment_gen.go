@@ -68,9 +68,11 @@ func (v DeploymentSpecUpdate) HasTimeZone() bool { return api.Fields(v).Has("spe
 func (v DeploymentSpecUpdate) MinAge() time.Duration {
 	return api.Fields(v).Duration("spec.update.minAge")
 }
-func (v DeploymentSpecUpdate) HasMinAge() bool { return api.Fields(v).Has("spec.update.minAge") }
-func (v DeploymentSpecUpdate) Mode() string    { return api.Fields(v).String("spec.update.mode") }
-func (v DeploymentSpecUpdate) HasMode() bool   { return api.Fields(v).Has("spec.update.mode") }
+func (v DeploymentSpecUpdate) HasMinAge() bool  { return api.Fields(v).Has("spec.update.minAge") }
+func (v DeploymentSpecUpdate) Mode() string     { return api.Fields(v).String("spec.update.mode") }
+func (v DeploymentSpecUpdate) HasMode() bool    { return api.Fields(v).Has("spec.update.mode") }
+func (v DeploymentSpecUpdate) Except() []string { return api.Fields(v).Strings("spec.update.except") }
+func (v DeploymentSpecUpdate) HasExcept() bool  { return api.Fields(v).Has("spec.update.except") }
 
 // DeploymentLifecycle reads lifecycle.
 type DeploymentLifecycle api.Fields

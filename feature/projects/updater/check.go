@@ -187,7 +187,7 @@ func recordFound(g group, tags []string, moves []move, now time.Time) projects.C
 			}
 		}
 		for _, name := range s.fields.Keys(update.Found) {
-			if tag := update.Tag(s.fields, name); wanted[s][name] == "" && (!update.IsInRegistry(tag) || slices.Contains(tags, tag)) {
+			if tag := update.Tag(s.fields, name); wanted[s][name] == "" && (!update.Follows(s.fields, name) || slices.Contains(tags, tag)) {
 				edit := edits.of(s.key, s.history)
 				edit.Unset = append(edit.Unset, api.Child(update.Found, name))
 			}

@@ -57,7 +57,7 @@ func followers(c *peer.Core) (list []*subject) {
 
 	for _, o := range scheduled {
 		if s := subjectOf(c, o.Key); s != nil {
-			s.containers = slices.DeleteFunc(s.containers, func(c container) bool { return !update.IsInRegistry(c.tag) })
+			s.containers = slices.DeleteFunc(s.containers, func(c container) bool { return !update.Follows(s.fields, c.name) })
 			s.withData = commandWithData(c, s)
 			list = append(list, s)
 		}

@@ -7,6 +7,7 @@ const (
 	FieldTimeZone = Settings + ".timeZone"
 	FieldMinAge   = Settings + ".minAge"
 	FieldMode     = Settings + ".mode"
+	FieldExcept   = Settings + ".except"
 )
 
 // The values of [FieldMode].

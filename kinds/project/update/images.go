@@ -2,6 +2,7 @@ package update
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -20,6 +21,11 @@ func Tag(spec api.Fields, container string) string {
 
 // IsInRegistry reports whether a registry may have a tag. Those below localhost/ are only loaded.
 func IsInRegistry(tag string) bool { return tag != "" && !strings.HasPrefix(tag, "localhost/") }
+
+// Follows reports whether the schedule of a spec applies to a container.
+func Follows(spec api.Fields, container string) bool {
+	return IsInRegistry(Tag(spec, container)) && !slices.Contains(spec.Strings(FieldExcept), container)
+}
 
 // IsBuildOf reports whether IMAGE@DIGEST belongs to a tag.
 func IsBuildOf(tag, image string) bool { return tag != "" && strings.HasPrefix(image, tag+"@") }
