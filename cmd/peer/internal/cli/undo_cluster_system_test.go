@@ -115,7 +115,7 @@ func (p *realPeer) values(ctx context.Context, key api.Key) (map[string]string, 
 }
 
 // newImage plays a registry that always has a new image for the deployment db.
-func newImage(_ context.Context, key api.Key) (projects.Change, error) {
+func newImage(_ context.Context, key api.Key, _ ...string) (projects.Change, error) {
 	image := api.Fields{"spec.containers.app.image": api.Str("app:" + strings.ToLower(rand.Text()))}
 	db := api.Key{Kind: "Deployment", Namespace: key.Namespace, Name: "db"}
 	return projects.Change{Edits: []peer.Edit{{Kind: peer.EditPatch, Key: db, Fields: image}}}, nil
