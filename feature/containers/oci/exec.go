@@ -24,6 +24,8 @@ import (
 type ExecSpec struct {
 	// Args may be empty only in an idle container, whose own program runs then.
 	Args []string
+	// ReplacesLast, in an idle container, runs its own program with Args in place of the last word.
+	ReplacesLast bool
 	// TTY gives the command a terminal. All its output then goes to Stdout.
 	TTY bool
 	// Stdin may be nil. Its Read must return once the caller's session has ended.
@@ -59,8 +61,8 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 
 	inside := r.in(ctx)
 	task, err := r.runningTask(inside, podID, container)
-	if err == nil && len(e.Args) == 0 {
-		e.Args, err = idleProgram(inside, task)
+	if err == nil && (len(e.Args) == 0 || e.ReplacesLast) {
+		e.Args, err = idleProgram(inside, task, e.Args)
 	}
 	if err != nil {
 		return 0, err

@@ -119,3 +119,15 @@ func TestExecWhereNothingRuns(t *testing.T) {
 		t.Errorf("Exec of a program that does not exist returned %v", err)
 	}
 }
+
+func TestACommandReplacesTheLastWordOfAnIdleContainer(t *testing.T) {
+	f, idle := newFixture(t), app()
+	idle.Args, idle.Isolation.Idle = []string{"COMMAND"}, true
+	f.ensure(idle)
+
+	var out bytes.Buffer
+	code, err := f.Exec(f.ctx, f.pod.ID, "app", ExecSpec{Args: []string{"exit", "9", "words"}, ReplacesLast: true, Stdout: &out})
+	if err != nil || code != 9 || out.String() != "words\n" {
+		t.Errorf("Exec returned %d, %v, and wrote %q; want the image's entrypoint to get the words", code, err, out.String())
+	}
+}

@@ -131,8 +131,8 @@ func withReaper(program string, i host.Isolation) oci.SpecOpts {
 	}
 }
 
-// idleProgram returns the program that an idle container has not started.
-func idleProgram(ctx context.Context, task containerd.Task) ([]string, error) {
+// idleProgram returns the program that an idle container has not started. Some words, if there are any, replace its last one.
+func idleProgram(ctx context.Context, task containerd.Task, words []string) ([]string, error) {
 	spec, err := task.Spec(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the container's command: %w", err)
@@ -141,6 +141,9 @@ func idleProgram(ctx context.Context, task containerd.Task) ([]string, error) {
 	args := spec.Process.Args
 	if len(args) <= reaperArgs || args[0] != reaperPath || args[reaperArgs-1] != reaperIdle {
 		return nil, errors.New("no command was given")
+	}
+	if len(words) > 0 {
+		return slices.Concat(args[reaperArgs:len(args)-1], words), nil
 	}
 	return args[reaperArgs:], nil
 }
