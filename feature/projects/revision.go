@@ -32,7 +32,7 @@ type Part struct {
 }
 
 // Revisions returns the revisions of a project, oldest first. Their numbers are their places in this list, from 1. A change set that
-// only switches objects is none.
+// only switches objects is none, nor is one for a one-off command.
 func Revisions(c *peer.Core, namespace string) []Revision {
 	bySet := map[string][]Part{}
 	for _, key := range c.Keys() {
@@ -78,7 +78,7 @@ func partsOf(c *peer.Core, key api.Key) (parts []Part) {
 			continue
 		}
 		for _, rev := range o.Revs() {
-			if rev.Refused == "" && rev.Set != [16]byte{} && len(rev.Ops) > 0 && !rollback.IsMark(rev) {
+			if rev.Refused == "" && rev.Set != [16]byte{} && len(rev.Ops) > 0 && !rollback.IsMark(rev) && rev.Message != api.OneOffNote {
 				parts = append(parts, Part{Key: key, Rev: rev, History: o})
 			}
 		}

@@ -35,6 +35,9 @@ func (s Set) whole() *order.Draft {
 	if s.Whole != nil {
 		return s.Whole
 	}
+	if s.Message == api.OneOffNote {
+		return nil
+	}
 
 	var keys []api.Key
 	isWhole, specs := s.Record.TrialMs > 0, 0
