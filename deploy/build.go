@@ -45,9 +45,9 @@ type Session struct {
 	Namespace string
 	// FailOnMissingImage ends a rollout whose image does not exist. Otherwise, it may be loaded or pushed until Timeout.
 	FailOnMissingImage bool
+	// MovesNoTag makes a push name its image by the digest alone. DryRun makes it only compute that digest.
+	MovesNoTag, DryRun bool
 
-	// movesNoTag makes a push name its image by the digest alone.
-	movesNoTag bool
 	// pushesBuild lets machines remove a pushed image once no revision needs it.
 	pushesBuild bool
 }
@@ -93,9 +93,11 @@ func (s Session) build(ctx context.Context, spec compose.Build) (ref string, con
 	if err := cmp.Or(unreachable, err); err != nil {
 		return "", nil, err
 	}
-	if s.movesNoTag, err = client.IsOrWasFork(ctx, s.Peer, spec.Namespace); err != nil { // its source may run the same tag, or follow it
+	isFork, err := client.IsOrWasFork(ctx, s.Peer, spec.Namespace)
+	if err != nil {
 		return "", nil, err
 	}
+	s.MovesNoTag = s.MovesNoTag || isFork // its source may run the same tag, or follow it
 	s.pushesBuild = true
 	return s.send(ctx, spec.Image, func(archive string) (*image, error) { return b.produce(ctx, spec, archive) })
 }

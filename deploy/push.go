@@ -29,27 +29,35 @@ func (s Session) push(ctx context.Context, tag reference.NamedTagged, image *ima
 	layers, config := image.config.RootFS.DiffIDs, image.rawConfig
 	r := repository{Session: s, url: "http://peer/v2/" + tag.Name()}
 	manifest := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Layers: make([]v1.Descriptor, len(layers))}
-	s.Say("sending %s", reference.FamiliarString(tag))
+	doing, done := "sending", "sent"
+	if s.DryRun {
+		doing, done = "measuring", "would send"
+	}
+	s.Say("%s %s", doing, reference.FamiliarString(tag))
 	for i, id := range layers {
 		open := func() (io.ReadCloser, error) { return uncompressed(image.layers[i]) }
 		if manifest.Layers[i], err = r.blob(ctx, types.OCIUncompressedLayer, id, open); err != nil {
 			return digest, err
 		}
 	}
-	s.Say("sent %d of %d layers", r.sent, len(layers))
+	s.Say("%s %d of %d layers", done, r.sent, len(layers))
 	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(config)), nil }
 	if manifest.Config, err = r.blob(ctx, types.OCIConfigJSON, hash(config), open); err != nil {
 		return digest, err
 	}
 	raw, err := json.Marshal(manifest)
+	if s.DryRun {
+		return hash(raw), err
+	}
+
 	byTag := "/manifests/" + tag.Tag()
 	if s.pushesBuild {
 		byTag += "?build"
 	}
-	if err == nil && !s.movesNoTag {
+	if err == nil && !s.MovesNoTag {
 		_, err = r.call(ctx, http.MethodPut, byTag, bytes.NewReader(raw))
 	}
-	if api.CodeOf(err) == api.Forbidden || (err == nil && s.movesNoTag) { // the spec names the digest, so the tag is only a convenience
+	if api.CodeOf(err) == api.Forbidden || (err == nil && s.MovesNoTag) { // the spec names the digest, so the tag is only a convenience
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+hash(raw).String()+"?copy", bytes.NewReader(raw))
 	}
 	return hash(raw), err
@@ -77,6 +85,12 @@ func (r *repository) blob(ctx context.Context, kind types.MediaType, digest v1.H
 		return d, err
 	}
 	defer content.Close()
+	r.sent++
+	if r.DryRun {
+		d.Size, err = io.Copy(io.Discard, content)
+		return d, err
+	}
+
 	body, pipe := io.Pipe()
 	packer, err := zstd.NewWriter(pipe, zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
@@ -91,7 +105,6 @@ func (r *repository) blob(ctx context.Context, kind types.MediaType, digest v1.H
 	_, err = r.call(ctx, http.MethodPost, "/blobs/uploads/?digest="+digest.String(), body)
 	body.Close()
 	d.Size = <-size
-	r.sent++
 	return d, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 )
@@ -73,6 +74,22 @@ func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) 
 		return err
 	}
 	return s.confirm(ctx, refreshed)
+}
+
+// Planned returns the request that [Session.RollOut] would make of some edits, for a plan.
+func (s Session) Planned(ctx context.Context, edits []*apiv1.Edit) (*apiv1.ApplyRequest, error) {
+	request := &apiv1.ApplyRequest{Author: s.Author, Snapshot: s.Snapshot, NoSnapshot: s.NoSnapshot}
+	for _, e := range edits {
+		if kinds.Catalog().Table(e.GetKey().GetKind()).RunsToEnd {
+			old, err := s.state(ctx, e.GetKey())
+			if err != nil {
+				return nil, err
+			}
+			e = s.withRerun(e, old.GetObject())
+		}
+		request.Edits = append(request.Edits, e)
+	}
+	return request, nil
 }
 
 // Revise calls write, which makes a revision of a project, and waits until the changed workloads run. With goBack, a failure is
