@@ -57,6 +57,8 @@ type Service struct {
 	proxied        proxied
 	sharedNetworks []string
 	ownNetworks    []string
+	// clearsEntrypoint means that its entrypoint is empty, so that the spec's command is only a default.
+	clearsEntrypoint bool
 }
 
 func (p *conversion) describeServices() {
@@ -70,6 +72,7 @@ func (p *conversion) describeServices() {
 			Workload: p.workload(s), Container: container, Built: s.Build != nil || slices.Contains(p.unbuilt, s.Image),
 			DependsOn: slices.Sorted(maps.Keys(s.DependsOn)), Environment: s.Environment,
 			proxied: p.proxiedOf(name), sharedNetworks: sharedNetworks(p.source, s), ownNetworks: ownNetworks(p.source, s),
+			clearsEntrypoint: s.Entrypoint != nil && strings.Join(s.Entrypoint, "") == "",
 		}
 	}
 }

@@ -88,6 +88,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	dropProfiles(services, dependencies, o.run)
 
 	p.source, err = loader.ModelToProject(model, options, details)
 	if err != nil {

@@ -47,6 +47,9 @@ type Options struct {
 	// Adoption returns the parts of a project that came from Docker, or nil. It gets the project's name in Docker, and its
 	// namespace. Optional.
 	Adoption func(ctx context.Context, name, namespace string) (*Adoption, error)
+
+	// run names a service that is selected with its dependencies, whatever their profiles. See [ReadRun].
+	run string
 }
 
 // Project is the meaning of Compose files.
