@@ -1,0 +1,201 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/pod"
+	netservice "starling.dev/starling/netstack/service"
+)
+
+// This file plans the start of the dependencies of a one-off command, and finds them again.
+
+// withoutDependencies is the remedy for a dependency that a run can't start.
+const withoutDependencies = "run `peer deploy` first, or add --no-deps"
+
+// findDependencies walks the dependencies of the service. A deployed one has those of its deployed spec, too.
+func (r *runPlanner) findDependencies(context.Context) error {
+	if r.options.NoDeps {
+		return nil
+	}
+
+	var direct []api.Key
+	for _, name := range r.target.DependsOn {
+		if other, isSelected := r.project.Services[name]; isSelected {
+			direct = append(direct, other.Workload)
+		}
+	}
+
+	ready := awaitedReady(r.project.Objects[r.target.Workload])
+	seen := map[api.Key]bool{r.target.Workload: true}
+	for queue := direct; len(queue) > 0; queue = queue[1:] {
+		key := queue[0]
+		if seen[key] {
+			continue
+		}
+		seen[key] = true
+		queue = slices.Concat(queue, requiredBy(r.project.Objects[key]), requiredBy(r.deployed[key].GetFields()))
+
+		mustBeReady := slices.Contains(ready, key.String())
+		switch isStarted := r.start(key); {
+		case isStarted && !mustBeReady && slices.Contains(direct, key):
+			r.Wanted = append(r.Wanted, key)
+		case isStarted, mustBeReady && !isUp(r.deployed[key]):
+			r.Required = append(r.Required, key)
+		}
+	}
+	return nil
+}
+
+// requiredBy returns the objects that a spec waits for.
+func requiredBy(f api.Fields) (keys []api.Key) {
+	for _, text := range pod.Required(f) {
+		if key, err := kinds.Catalog().ParseKey(text); err == nil { // the spec is valid
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// start plans the start of a workload, and reports whether it needs one.
+func (r *runPlanner) start(key api.Key) bool {
+	old := r.deployed[key]
+	switch {
+	case old == nil && r.project.Objects[key] != nil:
+		r.missing = append(r.missing, key)
+	case api.Fields(old.GetFields()).String("lifecycle.target") == api.TargetStopped:
+		to := &apiv1.SwitchTo{Target: api.TargetReady}
+		r.Edits = append(r.Edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: client.KeyTo(key), SwitchTo: to})
+	default:
+		return false
+	}
+	return true
+}
+
+// isUp reports whether a deployment has a ready pod, or a job has succeeded.
+func isUp(o *apiv1.Object) bool {
+	status := api.Fields(o.GetStatus())
+	return status.Int("status.ready") > 0 || status.String("status.last") == job.Succeeded
+}
+
+// addDependencies creates the missing workloads, with their volumes and values.
+func (r *runPlanner) addDependencies(ctx context.Context) error {
+	for _, key := range r.missing {
+		if former, found := r.formerWorkload(key); found {
+			return fmt.Errorf("%s would run beside %s, which it replaces; %s", key, former, withoutDependencies)
+		}
+		if err := r.storeValues(ctx, key); err != nil {
+			return err
+		}
+
+		for _, need := range pod.Volumes(key, r.project.Objects[key]) {
+			r.create(&r.Edits, need.Key)
+		}
+		r.create(&r.Edits, key)
+	}
+	return nil
+}
+
+// formerWorkload returns a deployed workload that has left the files, and has the service or a volume of a new one.
+func (r *runPlanner) formerWorkload(key api.Key) (api.Key, bool) {
+	p := r.project
+	for _, other := range r.deployedWorkloads() {
+		if p.Objects[other] != nil || slices.Contains(p.dormant, other) {
+			continue
+		}
+		if other == otherWorkload(key) || p.superseded[other] == key {
+			return other, true
+		}
+		for _, need := range pod.Volumes(key, p.Objects[key]) {
+			if r.keepsMounted(other, need.Key) {
+				return other, true
+			}
+		}
+	}
+	return api.Key{}, false
+}
+
+// keepsMounted reports whether a deployed workload mounts a volume, and is no job.
+func (r *runPlanner) keepsMounted(workload, volume api.Key) bool {
+	for _, need := range pod.Volumes(workload, r.deployed[workload].GetFields()) {
+		if need.Key == volume {
+			return !kinds.Catalog().Table(workload.Kind).RunsToEnd
+		}
+	}
+	return false
+}
+
+// addNetwork creates the Services and Allows of the missing dependencies, and the Allow that keeps the command from the outside. It
+// leaves out those that would select a deployed workload.
+func (r *runPlanner) addNetwork(context.Context) error {
+	var created, deployed []api.Fields
+	for _, key := range r.missing {
+		created = append(created, r.project.Objects[key])
+	}
+	for _, key := range r.deployedWorkloads() {
+		deployed = append(deployed, r.deployed[key].GetFields())
+	}
+
+	for _, key := range r.project.Keys() {
+		f := r.project.Objects[key]
+		selects := func(specs []api.Fields, paths ...string) bool {
+			return slices.ContainsFunc(paths, func(path string) bool { return selectsAny(f.Map(path), specs) })
+		}
+
+		all := []string{"spec.select", "spec.from.labels", "spec.to.labels"}
+		confinesCommand := f.Has("spec.to.outside") && selects([]api.Fields{r.Spec}, "spec.from.labels")
+		isNeeded := confinesCommand || selects(created, all...)
+		if key.Namespace == r.project.Namespace && isNeeded && !selects(deployed, all...) {
+			r.create(&r.Edits, key)
+		}
+	}
+	return nil
+}
+
+// selectsAny reports whether some labels select the pods of one of some specs. No labels select none.
+func selectsAny(labels map[string]string, specs []api.Fields) bool {
+	return len(labels) > 0 && slices.ContainsFunc(specs, func(f api.Fields) bool { return netservice.Match(labels, f.Map("spec.labels")) })
+}
+
+// Historian is a cluster that also lists the changes of objects.
+type Historian interface {
+	Cluster
+	History(context.Context, *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error)
+}
+
+// StartedByRuns returns the objects whose specs come from one-off commands, and so may be in no inventory. It leaves out the same
+// objects as [Project.Applied], and the known ones.
+func (p *Project) StartedByRuns(ctx context.Context, c Historian, known []api.Key) (keys []api.Key, err error) {
+	deployed, err := deployedIn(ctx, c, p.Namespace)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, key := range slices.SortedFunc(maps.Keys(deployed), api.Key.Compare) {
+		if holdsData(key) || slices.Contains(p.spared, key) || slices.Contains(known, key) {
+			continue
+		}
+		got, err := c.History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key)})
+		if err != nil {
+			return nil, err
+		}
+
+		var note string
+		for _, e := range got.GetEntries() {
+			if e.GetRev() != "" { // a switch has none
+				note = e.GetMessage()
+			}
+		}
+		if note == api.OneOffNote {
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
+}
