@@ -5587,8 +5587,16 @@ type ExecStart struct {
 	Workdir string   `protobuf:"bytes,7,opt,name=workdir,proto3" json:"workdir,omitempty"` // by default, the container's
 	Env     []string `protobuf:"bytes,8,rep,name=env,proto3" json:"env,omitempty"`         // further variables, as NAME=value
 	// Only RunOneOff reads the following.
-	Volumes       bool   `protobuf:"varint,9,opt,name=volumes,proto3" json:"volumes,omitempty"` // mount the app's volumes
-	Author        string `protobuf:"bytes,10,opt,name=author,proto3" json:"author,omitempty"`
+	Volumes bool   `protobuf:"varint,9,opt,name=volumes,proto3" json:"volumes,omitempty"` // mount the app's volumes
+	Author  string `protobuf:"bytes,10,opt,name=author,proto3" json:"author,omitempty"`
+	// The peers of version 0.4.0 ignore the following.
+	KeepsEntrypoint bool `protobuf:"varint,11,opt,name=keeps_entrypoint,json=keepsEntrypoint,proto3" json:"keeps_entrypoint,omitempty"` // args go to the container's entrypoint, in place of its own arguments
+	// With one of the following, the call takes the rights of an apply.
+	Image string            `protobuf:"bytes,12,opt,name=image,proto3" json:"image,omitempty"`                                                                         // replaces the container's
+	Spec  map[string]string `protobuf:"bytes,13,rep,name=spec,proto3" json:"spec,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the fields of a pod, in place of the app's, which then need not exist
+	// Applies of the volumes and secrets that are created with the pod. A secret has -run- in its name, and is erased with the pod.
+	Objects       []*Edit `protobuf:"bytes,14,rep,name=objects,proto3" json:"objects,omitempty"`
+	Confirmed     bool    `protobuf:"varint,15,opt,name=confirmed,proto3" json:"confirmed,omitempty"` // as in ApplyRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5691,6 +5699,41 @@ func (x *ExecStart) GetAuthor() string {
 		return x.Author
 	}
 	return ""
+}
+
+func (x *ExecStart) GetKeepsEntrypoint() bool {
+	if x != nil {
+		return x.KeepsEntrypoint
+	}
+	return false
+}
+
+func (x *ExecStart) GetImage() string {
+	if x != nil {
+		return x.Image
+	}
+	return ""
+}
+
+func (x *ExecStart) GetSpec() map[string]string {
+	if x != nil {
+		return x.Spec
+	}
+	return nil
+}
+
+func (x *ExecStart) GetObjects() []*Edit {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *ExecStart) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
 }
 
 type CopyStart struct {
@@ -12471,7 +12514,7 @@ const file_starling_proto_rawDesc = "" +
 	"\vclose_stdin\x18\x03 \x01(\bR\n" +
 	"closeStdin\x121\n" +
 	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\x12\x16\n" +
-	"\x06signal\x18\x05 \x01(\tR\x06signal\"\x94\x02\n" +
+	"\x06signal\x18\x05 \x01(\tR\x06signal\"\x8f\x04\n" +
 	"\tExecStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +
@@ -12483,7 +12526,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x03env\x18\b \x03(\tR\x03env\x12\x18\n" +
 	"\avolumes\x18\t \x01(\bR\avolumes\x12\x16\n" +
 	"\x06author\x18\n" +
-	" \x01(\tR\x06author\"w\n" +
+	" \x01(\tR\x06author\x12)\n" +
+	"\x10keeps_entrypoint\x18\v \x01(\bR\x0fkeepsEntrypoint\x12\x14\n" +
+	"\x05image\x18\f \x01(\tR\x05image\x124\n" +
+	"\x04spec\x18\r \x03(\v2 .starling.v1.ExecStart.SpecEntryR\x04spec\x12+\n" +
+	"\aobjects\x18\x0e \x03(\v2\x11.starling.v1.EditR\aobjects\x12\x1c\n" +
+	"\tconfirmed\x18\x0f \x01(\bR\tconfirmed\x1a7\n" +
+	"\tSpecEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"w\n" +
 	"\tCopyStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +
@@ -13123,7 +13174,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 174)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 175)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -13290,17 +13341,18 @@ var file_starling_proto_goTypes = []any{
 	nil,                              // 162: starling.v1.Object.StatusEntry
 	nil,                              // 163: starling.v1.Traffic.MissingEntry
 	nil,                              // 164: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 165: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 166: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 167: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 168: starling.v1.Finding.FiguresEntry
-	nil,                              // 169: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 170: starling.v1.StepCall.FieldsEntry
-	nil,                              // 171: starling.v1.StepCall.PreviousEntry
-	nil,                              // 172: starling.v1.StepResult.OutputsEntry
-	nil,                              // 173: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 174: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 175: starling.v1.ForkResponse.SettingsEntry
+	nil,                              // 165: starling.v1.ExecStart.SpecEntry
+	nil,                              // 166: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 167: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 168: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 169: starling.v1.Finding.FiguresEntry
+	nil,                              // 170: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 171: starling.v1.StepCall.FieldsEntry
+	nil,                              // 172: starling.v1.StepCall.PreviousEntry
+	nil,                              // 173: starling.v1.StepResult.OutputsEntry
+	nil,                              // 174: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 175: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 176: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
 	159, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
@@ -13392,220 +13444,222 @@ var file_starling_proto_depIdxs = []int32{
 	70,  // 86: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 87: starling.v1.ExecStart.key:type_name -> starling.v1.Key
 	70,  // 88: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	2,   // 89: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	68,  // 90: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	2,   // 91: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
-	2,   // 92: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	165, // 93: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	74,  // 94: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	3,   // 95: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	3,   // 96: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	3,   // 97: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	3,   // 98: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	89,  // 99: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	3,   // 100: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	2,   // 101: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	92,  // 102: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	3,   // 103: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	132, // 104: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	93,  // 105: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	2,   // 106: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	97,  // 107: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	166, // 108: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	3,   // 109: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	2,   // 110: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	2,   // 111: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	2,   // 112: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	167, // 113: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	98,  // 114: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	101, // 115: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	92,  // 116: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	65,  // 117: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	97,  // 118: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	2,   // 119: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	2,   // 120: starling.v1.Finding.object:type_name -> starling.v1.Key
-	168, // 121: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	105, // 122: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	2,   // 123: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	103, // 124: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	103, // 125: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	3,   // 126: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	169, // 127: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	3,   // 128: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	110, // 129: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	2,   // 130: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	170, // 131: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	171, // 132: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	172, // 133: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	113, // 134: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	173, // 135: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	3,   // 136: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	3,   // 137: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	174, // 138: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	2,   // 139: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	2,   // 140: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	3,   // 141: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	2,   // 142: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	132, // 143: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	3,   // 144: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	2,   // 145: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	2,   // 146: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 147: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
-	2,   // 148: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
-	136, // 149: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	175, // 150: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
-	8,   // 151: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 152: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	2,   // 153: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
-	2,   // 154: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
-	2,   // 155: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 156: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	143, // 157: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	144, // 158: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	144, // 159: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	148, // 160: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 161: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	144, // 162: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	148, // 163: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 164: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 165: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	2,   // 166: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
-	122, // 167: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 168: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 169: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 170: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 171: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	28,  // 172: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 173: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
-	25,  // 174: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	27,  // 175: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	30,  // 176: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	36,  // 177: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	40,  // 178: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	50,  // 179: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	54,  // 180: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	56,  // 181: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	57,  // 182: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	64,  // 183: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	66,  // 184: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	66,  // 185: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	69,  // 186: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	72,  // 187: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	73,  // 188: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	76,  // 189: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	78,  // 190: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	80,  // 191: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	82,  // 192: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	145, // 193: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	146, // 194: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	149, // 195: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	151, // 196: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	84,  // 197: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	88,  // 198: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	85,  // 199: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	87,  // 200: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	91,  // 201: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	95,  // 202: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	99,  // 203: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	44,  // 204: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	47,  // 205: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	102, // 206: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	22,  // 207: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
-	104, // 208: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	153, // 209: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	155, // 210: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
-	157, // 211: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 212: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	117, // 213: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	115, // 214: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	109, // 215: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	112, // 216: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	84,  // 217: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	119, // 218: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	120, // 219: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	123, // 220: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	124, // 221: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	126, // 222: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	128, // 223: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	130, // 224: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	84,  // 225: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	84,  // 226: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	141, // 227: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	137, // 228: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	139, // 229: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	133, // 230: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	134, // 231: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	107, // 232: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 233: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 234: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 235: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 236: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	29,  // 237: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	24,  // 238: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
-	26,  // 239: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 240: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	33,  // 241: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	37,  // 242: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	42,  // 243: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	52,  // 244: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	55,  // 245: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	35,  // 246: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	58,  // 247: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	65,  // 248: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	71,  // 249: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	71,  // 250: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	69,  // 251: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	72,  // 252: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	75,  // 253: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	77,  // 254: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	79,  // 255: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	81,  // 256: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	83,  // 257: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	147, // 258: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	147, // 259: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	150, // 260: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	152, // 261: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	90,  // 262: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	90,  // 263: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	86,  // 264: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	90,  // 265: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	94,  // 266: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	96,  // 267: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	100, // 268: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	45,  // 269: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	48,  // 270: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	106, // 271: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	22,  // 272: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
-	105, // 273: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	154, // 274: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	156, // 275: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
-	158, // 276: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 277: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	118, // 278: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	116, // 279: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	111, // 280: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	114, // 281: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	119, // 282: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	84,  // 283: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	121, // 284: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	84,  // 285: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	125, // 286: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	127, // 287: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	129, // 288: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	131, // 289: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	84,  // 290: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	84,  // 291: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	142, // 292: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	138, // 293: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	140, // 294: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	136, // 295: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	135, // 296: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	108, // 297: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	233, // [233:298] is the sub-list for method output_type
-	168, // [168:233] is the sub-list for method input_type
-	168, // [168:168] is the sub-list for extension type_name
-	168, // [168:168] is the sub-list for extension extendee
-	0,   // [0:168] is the sub-list for field type_name
+	165, // 89: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
+	4,   // 90: starling.v1.ExecStart.objects:type_name -> starling.v1.Edit
+	2,   // 91: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	68,  // 92: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	2,   // 93: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	2,   // 94: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	166, // 95: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	74,  // 96: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 97: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	3,   // 98: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	3,   // 99: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	3,   // 100: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	89,  // 101: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	3,   // 102: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	2,   // 103: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	92,  // 104: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	3,   // 105: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	132, // 106: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	93,  // 107: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	2,   // 108: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	97,  // 109: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	167, // 110: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	3,   // 111: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	2,   // 112: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	2,   // 113: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	2,   // 114: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	168, // 115: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	98,  // 116: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	101, // 117: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	92,  // 118: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	65,  // 119: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	97,  // 120: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	2,   // 121: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	2,   // 122: starling.v1.Finding.object:type_name -> starling.v1.Key
+	169, // 123: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	105, // 124: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	2,   // 125: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	103, // 126: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	103, // 127: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	3,   // 128: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	170, // 129: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	3,   // 130: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	110, // 131: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	2,   // 132: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	171, // 133: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	172, // 134: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	173, // 135: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	113, // 136: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	174, // 137: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	3,   // 138: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	3,   // 139: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	175, // 140: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	2,   // 141: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	2,   // 142: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	3,   // 143: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	2,   // 144: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	132, // 145: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	3,   // 146: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	2,   // 147: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	2,   // 148: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 149: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
+	2,   // 150: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
+	136, // 151: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	176, // 152: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	8,   // 153: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 154: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	2,   // 155: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
+	2,   // 156: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
+	2,   // 157: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 158: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	143, // 159: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	144, // 160: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	144, // 161: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	148, // 162: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 163: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	144, // 164: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	148, // 165: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 166: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 167: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	2,   // 168: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
+	122, // 169: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 170: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 171: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 172: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 173: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	28,  // 174: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 175: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
+	25,  // 176: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	27,  // 177: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	30,  // 178: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	36,  // 179: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	40,  // 180: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	50,  // 181: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	54,  // 182: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	56,  // 183: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	57,  // 184: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	64,  // 185: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	66,  // 186: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	66,  // 187: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	69,  // 188: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	72,  // 189: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	73,  // 190: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	76,  // 191: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	78,  // 192: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	80,  // 193: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	82,  // 194: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	145, // 195: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	146, // 196: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	149, // 197: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	151, // 198: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	84,  // 199: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	88,  // 200: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	85,  // 201: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	87,  // 202: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	91,  // 203: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	95,  // 204: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	99,  // 205: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	44,  // 206: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	47,  // 207: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	102, // 208: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	22,  // 209: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
+	104, // 210: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	153, // 211: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	155, // 212: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	157, // 213: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 214: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	117, // 215: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	115, // 216: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	109, // 217: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	112, // 218: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	84,  // 219: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	119, // 220: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	120, // 221: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	123, // 222: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	124, // 223: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	126, // 224: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	128, // 225: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	130, // 226: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	84,  // 227: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	84,  // 228: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	141, // 229: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	137, // 230: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	139, // 231: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	133, // 232: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	134, // 233: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	107, // 234: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 235: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 236: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 237: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 238: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	29,  // 239: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	24,  // 240: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
+	26,  // 241: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 242: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	33,  // 243: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	37,  // 244: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	42,  // 245: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	52,  // 246: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	55,  // 247: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	35,  // 248: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	58,  // 249: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	65,  // 250: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	71,  // 251: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	71,  // 252: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	69,  // 253: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	72,  // 254: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	75,  // 255: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	77,  // 256: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	79,  // 257: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	81,  // 258: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	83,  // 259: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	147, // 260: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	147, // 261: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	150, // 262: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	152, // 263: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	90,  // 264: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	90,  // 265: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	86,  // 266: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	90,  // 267: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	94,  // 268: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	96,  // 269: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	100, // 270: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	45,  // 271: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	48,  // 272: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	106, // 273: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	22,  // 274: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
+	105, // 275: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	154, // 276: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	156, // 277: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	158, // 278: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 279: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	118, // 280: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	116, // 281: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	111, // 282: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	114, // 283: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	119, // 284: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	84,  // 285: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	121, // 286: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	84,  // 287: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	125, // 288: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	127, // 289: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	129, // 290: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	131, // 291: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	84,  // 292: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	84,  // 293: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	142, // 294: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	138, // 295: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	140, // 296: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	136, // 297: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	135, // 298: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	108, // 299: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	235, // [235:300] is the sub-list for method output_type
+	170, // [170:235] is the sub-list for method input_type
+	170, // [170:170] is the sub-list for extension type_name
+	170, // [170:170] is the sub-list for extension extendee
+	0,   // [0:170] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -13620,7 +13674,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   174,
+			NumMessages:   175,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -58,7 +58,7 @@ func (s *Server) execAt(
 	out := &execWriter{stream: stream}
 	code, err := s.cfg.Runtime.Exec(ctx, p.PodID, p.Container, oci.ExecSpec{
 		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize, Signals: signals,
-		User: start.GetUser(), WorkDir: start.GetWorkdir(), Env: start.GetEnv(),
+		User: start.GetUser(), WorkDir: start.GetWorkdir(), Env: start.GetEnv(), ReplacesLast: start.GetKeepsEntrypoint(),
 		Stdout: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stdout: b}) }),
 		Stderr: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stderr: b}) }),
 	})

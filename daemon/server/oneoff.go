@@ -5,10 +5,13 @@ import (
 
 	"connectrpc.com/connect"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/server/changes"
 	"starling.dev/starling/daemon/server/oneoff"
 	"starling.dev/starling/feature/auth"
+	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/audit"
 )
 
@@ -25,7 +28,15 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 	}
 
 	app := rpc.KeyOf(start.GetKey())
-	pod, err := s.oneOffs.Plan(ctx, oneoff.Request{App: app, Container: start.GetContainer(), Volumes: start.GetVolumes()})
+	objects, err := editsOf(&apiv1.ApplyRequest{Edits: start.GetObjects()})
+	if err != nil {
+		return rpc.Error(err)
+	}
+	pod, err := s.oneOffs.Plan(ctx, oneoff.Request{
+		App: app, Container: start.GetContainer(), Volumes: start.GetVolumes(), Image: start.GetImage(), Spec: start.GetSpec(),
+		KeepsEntrypoint: start.GetKeepsEntrypoint() && len(start.GetArgs()) > 0, Objects: objects,
+		Author: start.GetAuthor(), Confirmed: start.GetConfirmed(),
+	})
 	if err != nil {
 		return err
 	}
@@ -39,11 +50,19 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 			return err
 		}
 		start.Key, start.Container = rpc.KeyTo(pod.Key), pod.Container
+		start.Spec, start.Objects = nil, nil // the pod's machine gets no secret that way
 		if err := stream.Send(&apiv1.ExecOutput{Pod: start.GetKey(), Unmounted: pod.Unmounted}); err != nil {
 			return err
 		}
 		return s.execAt(ctx, place, start, stream)
 	})
+}
+
+// applyOneOff writes the pod of a command and its objects, with the checks of any apply.
+func (s *Server) applyOneOff(ctx context.Context, r oneoff.Request, edits []peer.Edit) (*apiv1.ApplyResponse, error) {
+	set := changes.Set{Author: r.Author, Message: api.OneOffNote, Edits: edits, Authored: true}
+	set.Consent.Confirmed = r.Confirmed
+	return s.changes.Write(ctx, set)
 }
 
 // describeOneOff returns the detail of a command's record in the audit trail.

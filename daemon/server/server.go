@@ -153,6 +153,7 @@ func New(cfg Config) (*Server, error) {
 	s.authors, s.privileges = auth.Authors{Trust: cfg.Trust, Self: s.self}, &auth.Privileges{}
 	s.trail = auth.NewTrail(s.authors, cfg.Driver.Write, cfg.Logger)
 	s.oneOffs = &oneoff.Pods{Read: s.read, Write: cfg.Driver.Write, Privileges: s.privileges, Log: cfg.Logger}
+	s.oneOffs.Apply = s.applyOneOff
 	s.turns = &turns.Turns{Read: s.read, Turned: cfg.Driver.Turned, Open: s.openTurn}
 	s.board = s.newBoard()
 	return s.assemble(), nil

@@ -22,6 +22,69 @@ type model struct {
 	source api.Key
 }
 
+// placeholder is the argument of a container that keeps its entrypoint. The command's words replace it, and so stay out of the spec.
+const placeholder = "COMMAND"
+
+// modelFor returns the model that a request asks for.
+func modelFor(c *peer.Core, r Request) (m model, fault *api.Error) {
+	if len(r.Spec) > 0 {
+		m, fault = given(c, r)
+	} else {
+		m, fault = modelOf(c, r.App, r.Container)
+	}
+	if fault != nil {
+		return m, fault
+	}
+
+	at := api.Child("spec.containers", m.Container)
+	if r.Image != "" {
+		m.Spec[at+".image"] = api.Str(r.Image)
+		delete(m.Spec, at+".refresh")
+	}
+	if !r.KeepsEntrypoint {
+		return m, nil
+	}
+
+	if len(r.Spec) == 0 && m.Spec.Has(at+".command") && !m.Spec.Has(at+".args") { // an empty entrypoint of Compose looks the same
+		const format = "only the Compose file tells whether the program of %s is an entrypoint; " +
+			"run this in the project's directory, or give --entrypoint"
+		return m, api.Errorf(api.Invalid, format, r.App)
+	}
+	m.Spec[at+".args"] = api.List(placeholder)
+	return m, nil
+}
+
+// given returns the model with the spec of a request. If the app runs the same tag, the model gets its digest, as a deploy would.
+func given(c *peer.Core, r Request) (model, *api.Error) {
+	m := model{pod.OneOff{Model: r.App, Spec: r.Spec.Clone(), Container: r.Container}, r.App}
+	if have := m.Spec.Keys("spec.containers"); !slices.Contains(have, m.Container) {
+		return m, noContainer(r.App, have)
+	}
+	deployed, fault := modelOf(c, r.App, r.Container)
+	if fault != nil { // it is new
+		return m, nil
+	}
+	m.Machine = deployed.Machine
+
+	at := api.Child("spec.containers", m.Container)
+	seen, _ := c.See(r.App)
+	image := m.Spec.String(at + ".image")
+	tag, _, _ := strings.Cut(deployed.Spec.String(at+".image"), "@")
+	if image != tag || image != seen.Object.Fields.String(at+".image") || m.Spec.Has(at+".refresh") {
+		return m, nil
+	}
+	for _, path := range []string{at + ".image", at + ".refresh"} { // the second may lock the digest
+		if value, has := deployed.Spec[path]; has {
+			m.Spec[path] = value
+		}
+	}
+	return m, nil
+}
+
+func noContainer(app api.Key, have []string) *api.Error {
+	return api.Errorf(api.NotFound, "name a container of %s with -c: %s", app, strings.Join(have, ", "))
+}
+
 // modelOf returns the model for an app. A deployment's is its newest pod that serves, so that a rejected revision is none. Without one,
 // it is the deployment's newest spec. container may be empty if there is only one without a role.
 func modelOf(c *peer.Core, app api.Key, container string) (m model, fault *api.Error) {
@@ -49,7 +112,7 @@ func modelOf(c *peer.Core, app api.Key, container string) (m model, fault *api.E
 
 	m.Container = cmp.Or(container, logs.MainContainer(m.Spec))
 	if have := m.Spec.Keys("spec.containers"); !slices.Contains(have, m.Container) {
-		return m, api.Errorf(api.NotFound, "name a container of %s with -c: %s", app, strings.Join(have, ", "))
+		return m, noContainer(app, have)
 	}
 	if len(pods) > 0 {
 		m.follow(pods[0])

@@ -6,15 +6,18 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/sources"
@@ -22,12 +25,14 @@ import (
 
 // Pods creates and deletes the pods of the one-off commands that this machine takes. All exported fields are required.
 type Pods struct {
-	Read       sources.Read
-	Write      func(context.Context, peer.Write) (peer.Answer, error)
+	Read  sources.Read
+	Write func(context.Context, peer.Write) (peer.Answer, error)
+	// Apply is like Write, for a request that brings parts of its own. It checks the caller's rights, and seals secrets.
+	Apply      func(context.Context, Request, []peer.Edit) (*apiv1.ApplyResponse, error)
 	Privileges *auth.Privileges
 	Log        *slog.Logger
 
-	// held has the keys of the pods whose commands last. A key enters before its pod is written, so that no sweep takes that.
+	// held has the keys of the pods and secrets whose commands last. A key enters before its object is written, so that no sweep takes that.
 	held sync.Map
 }
 
@@ -36,7 +41,21 @@ type Request struct {
 	App       api.Key
 	Container string
 	Volumes   bool
+	// KeepsEntrypoint gives the container one argument, which the command's words replace.
+	KeepsEntrypoint bool
+
+	// Image replaces that of the container, and Spec the whole spec of the app's pods. Objects creates volumes and secrets with the
+	// pod; the secrets also go with it. All are optional.
+	Image   string
+	Spec    api.Fields
+	Objects []peer.Edit
+	// Author and Confirmed are those of the apply that such a request takes.
+	Author    string
+	Confirmed bool
 }
+
+// isPlain reports whether the pod has nothing that the app lacks.
+func (r Request) isPlain() bool { return r.Image == "" && len(r.Spec) == 0 && len(r.Objects) == 0 }
 
 // Pod is the pod of one command.
 type Pod struct {
@@ -45,18 +64,20 @@ type Pod struct {
 	// Unmounted lists the paths at which the app has data, and the pod has none.
 	Unmounted []string
 
-	app  api.Key
-	spec api.Fields
+	request Request
+	spec    api.Fields
+	// objects creates the volumes and secrets of the request.
+	objects []peer.Edit
 }
 
-// infix is part of the name of each pod.
+// infix is part of the name of each pod and secret.
 const infix = "-run-"
 
-// Plan returns the pod for a request. The caller needs the rights of entering the app, and not those of applying the pod, since that
-// can do nothing that the app can't.
+// Plan returns the pod for a request. For a plain one, the caller needs the rights of entering the app, and not those of applying the
+// pod, since that can do nothing that the app can't.
 func (p *Pods) Plan(ctx context.Context, r Request) (planned Pod, err error) {
 	err = p.Read(ctx, func(c *peer.Core) *api.Error {
-		m, fault := modelOf(c, r.App, r.Container)
+		m, fault := modelFor(c, r)
 		if fault != nil {
 			return fault
 		}
@@ -65,7 +86,10 @@ func (p *Pods) Plan(ctx context.Context, r Request) (planned Pod, err error) {
 		}
 
 		m.Volumes, m.Holder = r.Volumes, sources.View(c).GetMachine()
-		planned = Pod{Key: newKey(r.App), Container: m.Container, app: r.App}
+		planned = Pod{Key: newKey(r.App), Container: m.Container, request: r}
+		if planned.objects, fault = objectsOf(r, m.Holder); fault != nil {
+			return fault
+		}
 		planned.spec, planned.Unmounted, fault = m.Fields()
 		return fault
 	})
@@ -78,18 +102,22 @@ func newKey(app api.Key) api.Key {
 	return api.Key{Kind: "Pod", Namespace: app.Namespace, Name: name + suffix}
 }
 
-// Hold creates a pod, calls use once its container runs, and deletes the pod, also after the end of the context. If use succeeds, but
-// the cluster has taken the container away meanwhile, Hold returns the reason.
+// Hold creates a pod, calls use once its container runs, and deletes the pod and its secrets, also after the end of the context. If use
+// succeeds, but the cluster has taken the container away meanwhile, Hold returns the reason.
 func (p *Pods) Hold(ctx context.Context, author string, one Pod, use func() error) error {
-	p.held.Store(one.Key, true)
-	defer p.held.Delete(one.Key)
+	own := append(one.secrets(), one.Key)
+	for _, key := range own {
+		p.held.Store(key, true)
+		defer p.held.Delete(key)
+	}
 
 	lasting := context.WithoutCancel(ctx) // so that it is known whether the pod exists
-	create := peer.Edit{Key: one.Key, Fields: one.spec, MustNotExist: true}
-	if err := p.write(lasting, author, "one-off command like "+one.app.String(), create); err != nil {
-		return rpc.Error(err)
+	if err := p.create(lasting, author, one); err != nil {
+		return err
 	}
-	defer p.delete(lasting, author, one.Key, "its command has ended")
+	for _, key := range own {
+		defer p.delete(lasting, author, key, "its command has ended")
+	}
 
 	machine, err := p.await(ctx, one)
 	if err != nil {
@@ -107,6 +135,24 @@ func (p *Pods) Hold(ctx context.Context, author string, one Pod, use func() erro
 		return err
 	}
 	return p.Read(ctx, func(c *peer.Core) *api.Error { return interruption(c, one.Key, machine) })
+}
+
+// create writes a pod and its objects.
+func (p *Pods) create(ctx context.Context, author string, one Pod) error {
+	edit := peer.Edit{Key: one.Key, Fields: one.spec, MustNotExist: true}
+	if one.request.isPlain() {
+		if err := p.write(ctx, author, "one-off command like "+one.request.App.String(), edit); err != nil {
+			return rpc.Error(err)
+		}
+		return nil
+	}
+
+	done, err := p.Apply(ctx, one.request, append(one.objects, edit))
+	isPod := func(o *apiv1.Outcome) bool { return rpc.KeyOf(o.GetKey()) == one.Key }
+	if err == nil && !slices.ContainsFunc(done.GetOutcomes(), isPod) { // a fork leaves it out
+		return rpc.Error(api.Errorf(api.Invalid, "%s", strings.Join(done.GetWarnings(), "\n")))
+	}
+	return err
 }
 
 // deleteOnDeparture deletes a pod once it has to leave its machine, and returns that reason. It returns nil if the context ends first.
@@ -137,11 +183,16 @@ func (p *Pods) write(ctx context.Context, author, message string, e peer.Edit) e
 	return err
 }
 
-// delete logs a failure, which the next sweep repairs.
+// delete deletes a pod, or erases a secret. It logs a failure, which the next sweep repairs.
 func (p *Pods) delete(ctx context.Context, author string, key api.Key, why string) {
-	err := p.write(ctx, author, why, peer.Edit{Kind: peer.EditDelete, Key: key})
+	edit := peer.Edit{Kind: peer.EditDelete, Key: key}
+	if secret.Is(key) {
+		edit = peer.Erase(key)
+	}
+
+	err := p.write(ctx, author, why, edit)
 	if err != nil && api.CodeOf(err) != api.NotFound {
-		p.Log.Warn("can't delete the pod of a one-off command", "pod", key, "error", err)
+		p.Log.Warn("can't delete an object of a one-off command", "object", key, "error", err)
 	}
 }
 
@@ -169,7 +220,7 @@ func (p *Pods) await(ctx context.Context, one Pod) (string, error) {
 		case trouble == nil:
 			lastWell = time.Now()
 		case time.Since(lastWell) > patience:
-			return "", rpc.Error(api.Errorf(trouble.Code, "a pod like those of %s can't start: %s", one.app, trouble.Message))
+			return "", rpc.Error(api.Errorf(trouble.Code, "a pod like those of %s can't start: %s", one.request.App, trouble.Message))
 		}
 	}
 	return "", ctx.Err()
@@ -184,6 +235,9 @@ func progress(c *peer.Core, key api.Key) (machine string, trouble *api.Error) {
 		trouble = api.Errorf(api.MachineUnreachable, "its machine %s is silent", seen.Eval.Silent)
 	case pod.Started(seen.Object, c.Cluster(nil)):
 		machine = machineOf(seen.Object)
+	case step.Code == api.VolumesElsewhere: // the usual remedy says that they move
+		const remedy = "a one-off command moves no volumes, since that would restart their apps; `peer volume ls` shows their machines"
+		trouble = api.Errorf(api.StepFailed, "%s; %s", step.Message, remedy)
 	case step.Step != "":
 		trouble = api.Errorf(cmp.Or(step.Code, api.StepFailed), "%s", step.Message)
 	}

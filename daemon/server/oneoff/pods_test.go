@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/server/oneoff"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/gossip"
 	"starling.dev/starling/test/rig"
@@ -64,9 +65,7 @@ func until(t *testing.T, d *peer.Driver, holds func(*peer.Core) bool) {
 	}
 }
 
-// A pod otherwise keeps running until another machine is ready for it, and the move of its volumes waits for that.
-func TestAPodThatHasToLeaveIsDeletedWhileItsCommandRuns(t *testing.T) {
-	d := twoMachines(t)
+func podsOf(d *peer.Driver) *oneoff.Pods {
 	p := &oneoff.Pods{Write: d.Write, Log: slog.New(slog.DiscardHandler)}
 	p.Read = func(ctx context.Context, read func(*peer.Core) *api.Error) error {
 		var fault *api.Error
@@ -75,6 +74,13 @@ func TestAPodThatHasToLeaveIsDeletedWhileItsCommandRuns(t *testing.T) {
 		}
 		return fault
 	}
+	return p
+}
+
+// A pod otherwise keeps running until another machine is ready for it, and the move of its volumes waits for that.
+func TestAPodThatHasToLeaveIsDeletedWhileItsCommandRuns(t *testing.T) {
+	d := twoMachines(t)
+	p := podsOf(d)
 	spec := rig.PodFields()
 	spec[pod.FieldOneOff] = api.Str("m1")
 	one := oneoff.PodWith(api.Key{Kind: "Pod", Namespace: "default", Name: "web-run-a"}, spec)
@@ -100,4 +106,24 @@ func TestAPodThatHasToLeaveIsDeletedWhileItsCommandRuns(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "had to leave "+machine) {
 		t.Errorf("got %v, want an error that says that the pod had to leave %s", err, machine)
 	}
+}
+
+func TestASweepErasesTheSecretOfALostCommandAndNoOther(t *testing.T) {
+	d := twoMachines(t)
+	own, other := secret.Key("shop", "web-run-a"), secret.Key("shop", "test-run-a")
+	edits := []peer.Edit{{Key: own, Fields: api.Fields{pod.FieldOneOff: api.Str("m1")}}, {Key: other}}
+	if answer, err := d.Write(t.Context(), peer.Write{Author: "user:alice", Edits: edits}); err != nil || answer.Err != nil {
+		t.Fatalf("create the secrets: %v, %v", err, answer.Err)
+	}
+
+	podsOf(d).Sweep(t.Context())
+	must(t, d.Query(t.Context(), func(c *peer.Core) {
+		for key, want := range map[api.Key]bool{own: false, other: true} {
+			seen, exists := c.See(key)
+			_, isKept := peer.KeptDeletion(c, key)
+			if got := (exists && !seen.Object.Deleted) || isKept; got != want {
+				t.Errorf("%s remains: %t, want %t", key, got, want)
+			}
+		}
+	}))
 }

@@ -2,6 +2,7 @@ package oneoff
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ func (p *Pods) Run(ctx context.Context, turned func() <-chan struct{}) error {
 	return nil
 }
 
-// sweep deletes the abandoned pods, and reports whether it has found any one-off pod.
+// sweep deletes the abandoned pods and secrets, and reports whether it has found any of a one-off command.
 func (p *Pods) sweep(ctx context.Context) (found bool) {
 	var doomed []api.Key
 	_ = p.Read(ctx, func(c *peer.Core) *api.Error { // it fails only when the peer ends
@@ -45,7 +46,7 @@ func (p *Pods) sweep(ctx context.Context) (found bool) {
 		}
 
 		mayBe := func(o lifecycle.Outline) bool { return o.Parent == "" && strings.Contains(o.Key.Name, infix) }
-		for o := range cluster.Find("Pod", mayBe) {
+		for _, o := range slices.AppendSeq(slices.Collect(cluster.Find("Pod", mayBe)), cluster.Find("Secret", mayBe)) {
 			if o.Deleted || !pod.IsOneOff(o.Fields) {
 				continue
 			}
