@@ -122,6 +122,7 @@ services:
 `)
 	c.must(t, 3, "deploy", dir, "--builder", "buildah")
 	c.greets(t, 3, "built/w", 2, "moin")
+	says(t, c.must(t, 3, "deploy", dir, "--builder", "buildah", "--dry-run"), "deployment/built/web: unchanged")
 	refuses(t, c.ask(t, 3, "", "logs", "worker"), "deployment/built/worker", "worker does not exist")
 	write("compose.override.yaml", `services:
   web: {environment: {GREETING: ciao}}

@@ -4,7 +4,9 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -83,8 +85,10 @@ func TestOneOffCommands(t *testing.T) {
 		says(t, shell(2, "typed\n", `read line; echo $line $PASSWORD $OWN; exit 7 # own-command`, "-i", "-e", "OWN=own-value-of-a-run"),
 			"exit code 7", "typed first-of-two-values own-value-of-a-run")
 		c.hides(t, "own-value-of-a-run", "# own-command")
-		refusesWith(t, 127, c.ask(t, 3, "", "compose", "run", "-n", "shop", "--rm", "db", "absent", "-x"), "executable file not found")
+		refusesWith(t, 127, c.ask(t, 3, "", "compose", "run", "-n", "shop", "--entrypoint=", "db", "absent", "-x"), "executable file not found")
 	})
+
+	t.Run("a service of a Compose file runs before its first deploy", c.composeRunsBeforeADeploy)
 
 	t.Run("it gets volumes only on request", func(t *testing.T) {
 		says(t, shell(3, "", "echo kept >/data/file", "--volumes"), "exit code 0")
@@ -104,6 +108,34 @@ func TestOneOffCommands(t *testing.T) {
 	t.Run("it gets no visitors, outlasts a deploy, and ends with its command", c.oneOffOutlastsADeploy)
 	t.Run("its pod goes after the end of the peer that took it", c.oneOffGoesWithItsPeer)
 	t.Run("a drain ends it, and says so", c.oneOffEndsInADrain)
+}
+
+func (c *cluster) composeRunsBeforeADeploy(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	check(t, os.WriteFile(file, fmt.Appendf(nil, `
+name: blog
+services:
+  db: {image: %[1]q, expose: [8080], healthcheck: {test: [CMD, hello, --get, "http://localhost:8080/"], interval: 1s}}
+  client: {image: %[1]q, profiles: [tools], command: [--exit-code, "3"], depends_on: {db: {condition: service_healthy}}}
+  shell:
+    image: %[1]q
+    profiles: [tools]
+    entrypoint: [/usr/bin/sh, -c]
+    environment: {DB_PASSWORD: only-for-one-command}
+    volumes: ["/usr:/usr:ro", "/lib:/lib:ro", "/lib64:/lib64:ro", "backups:/backups"]
+volumes: {backups: {}}
+`, helloImage), 0o600))
+	run := func(n int, words ...string) string {
+		return c.ask(t, n, "", append([]string{"compose", "run", "-f", file, "--rm"}, words...)...).String()
+	}
+
+	says(t, run(1, "client", "--exit-after", "0s", "--exit-code", "5"), "exit code 5", "deployment/blog/db created")
+	says(t, run(2, "shell", "echo $DB_PASSWORD >/backups/file"), "exit code 0")
+	c.hides(t, "only-for-one-command")
+	says(t, run(2, "shell", "/usr/bin/cat /backups/file"), "only-for-one-command")
+	c.must(t, 1, "compose", "down", "-f", file)
+	c.awaitGone(t, 1, "deployment/blog/db")
+	c.must(t, 1, "delete", "volume/blog/backups", "--yes")
 }
 
 func (c *cluster) signalsReachCommands(t *testing.T) {
@@ -130,7 +162,7 @@ func (c *cluster) signalsReachCommands(t *testing.T) {
 	says(t, interrupt(1, "exec shop/web", traps, syscall.SIGINT), "got INT")
 	says(t, interrupt(2, "exec -i shop/web", traps, syscall.SIGTERM), "got TERM")
 	says(t, interrupt(3, "run --like shop/web", traps, syscall.SIGINT), "got INT")
-	says(t, interrupt(1, "compose run -T -n shop web", traps, syscall.SIGTERM), "got TERM")
+	says(t, interrupt(1, "compose run -T -n shop --entrypoint= web", traps, syscall.SIGTERM), "got TERM")
 
 	says(t, interrupt(2, "exec shop/web", deaf, syscall.SIGINT), "has not ended")
 	until(t, "the child is killed", func() bool {

@@ -39,7 +39,8 @@ func composeCommand(c *command.Parts) *cobra.Command {
 		return nil
 	}
 	group.AddCommand(composeUp(c), composeDown(c), alias(listOf(c, "namespaces"), "ls"), inProject(c, ps), logs,
-		interactive(c, alias(containers.ExecCommand(c), "exec SERVICE COMMAND")), interactive(c, containers.ComposeRunCommand(c)),
+		inProject(c, interactive(c, alias(containers.ExecCommand(c), "exec SERVICE COMMAND"))),
+		interactive(c, containers.ComposeRunCommand(c, specs.NewRunFiles(c))),
 		perService(c, workloads.RestartCommand(c)), perService(c, workloads.StopCommand(c)), perService(c, workloads.StartCommand(c)))
 	for _, cmd := range group.Commands() {
 		cmd.Hidden = false // the group's help lists them
@@ -93,7 +94,7 @@ func interactive(c *command.Parts, cmd *cobra.Command) *cobra.Command {
 		}
 		return run(cmd, args)
 	}
-	return inProject(c, cmd)
+	return cmd
 }
 
 // composeUp deploys the project in this directory. It takes no arguments, which Compose would read as services.

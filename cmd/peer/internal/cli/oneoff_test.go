@@ -9,7 +9,11 @@ import (
 
 func TestAOneOffCommandRefusesWhatItCannotMean(t *testing.T) {
 	for line, want := range map[string]string{
-		"run --like web --image a -- sh": "--image is for a pod that stays",
+		"run --like web --image= -- sh":  "--image is empty",
+		"run --like web --cpu 1 -- sh":   "--cpu is for a pod that stays",
+		"compose run web":                "no Compose file; name the project with -n",
+		"compose run -n a --build web":   "need a Compose file",
+		"compose run -n a --pull x web":  "write always or missing",
 		"run --like web -d -- sh":        "--detach is for a pod that stays",
 		"run --like web --dry-run -- sh": "--dry-run",
 		"run --like web console -- sh":   `"console": a one-off pod takes no name`,

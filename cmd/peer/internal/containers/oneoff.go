@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mattn/go-shellwords"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -19,11 +18,13 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/kinds/level"
 )
 
 const oneOffHelp = "With --like, run one command in a pod of its own, and exit with its exit code. The pod has one container of\n" +
 	"the app, with its image, variables, secrets and Allows, but no ports, probes, hooks or dependencies. No Service\n" +
-	"selects it. It is like the app's newest ready pod, or else like its newest spec. It counts against the quota.\n\n" +
+	"selects it. It is like the app's newest ready pod, or else like its newest spec. It counts against the quota.\n" +
+	"--image replaces the image, and takes the right to apply such a pod.\n\n" +
 	"As with `peer exec`, the command runs without the image's entrypoint, takes the right to enter the app, and enters\n" +
 	"no spec or log, like the values of -e. Without a command, the container's own runs. A deploy leaves it running. A\n" +
 	"drain, or a rollback of its data, ends it. The pod is deleted when the command ends or loses its connection.\n" +
@@ -40,12 +41,12 @@ type oneOff struct {
 // flags returns the flags beside -e.
 func (o *oneOff) flags() *pflag.FlagSet {
 	flags := execFlags(o.start, &o.stdin)
-	flags.BoolVar(&o.start.Volumes, "volumes", false, "mount the app's volumes")
+	flags.BoolVar(&o.start.Volumes, "volumes", o.start.GetVolumes(), "mount the app's volumes")
 	flags.Bool("rm", true, "has no effect: the pod is always deleted")
 	return flags
 }
 
-// WithLike adds --like to `peer run`, which must have -e.
+// WithLike adds --like to `peer run`, which must have -e and --image.
 func WithLike(c *command.Parts, cmd *cobra.Command) *cobra.Command {
 	o, app := oneOff{start: &apiv1.ExecStart{}}, ""
 	plain, own := pflag.NewFlagSet("", pflag.ContinueOnError), o.flags()
@@ -63,12 +64,13 @@ func WithLike(c *command.Parts, cmd *cobra.Command) *cobra.Command {
 
 	cmd.Short += ", or run a one-off command"
 	cmd.Long = "Create a pod with one container.\n\n" + oneOffHelp
-	cmd.Example += "\n  peer run --like shop/web -it --rm -- rails console"
+	cmd.Example += "\n  peer run --like shop/web -it --rm -- rails console\n  peer run --like shop/web --image shop:2 -- rails db:migrate"
 
 	checkArgs, create := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if app != "" {
-			return cmp.Or(refuseFlags(plain, "--%s is for a pod that stays, and can't be used with --like", "env"), checkCommand(cmd, args))
+			const format = "--%s is for a pod that stays, and can't be used with --like"
+			return cmp.Or(refuseFlags(plain, format, "env", "image"), checkCommand(cmd, args))
 		}
 		return cmp.Or(refuseFlags(own, "--%s needs --like APP; to enter a pod that stays, use `peer exec`"), checkArgs(cmd, args))
 	}
@@ -77,9 +79,26 @@ func WithLike(c *command.Parts, cmd *cobra.Command) *cobra.Command {
 			return create(cmd, args)
 		}
 		o.start.Env = cmd.Flag("env").Value.(pflag.SliceValue).GetSlice()
-		return o.run(cmd.Context(), c, app, args)
+		if err := cmp.Or(o.complete(c, args), o.takeImage(cmd, c)); err != nil {
+			return err
+		}
+		return o.runLike(cmd.Context(), c, app)
 	}
 	return cmd
+}
+
+// takeImage reads --image.
+func (o *oneOff) takeImage(cmd *cobra.Command, c *command.Parts) error {
+	flag := cmd.Flag("image")
+	if !flag.Changed {
+		return nil
+	}
+
+	o.start.Image = flag.Value.String()
+	if o.start.Image == "" { // as from a variable that is not set
+		return errors.New("--image is empty; name an image, or leave it out for that of the app")
+	}
+	return checkPeers(cmd.Context(), c, "--image")
 }
 
 // refuseFlags returns an error for a flag of a set that was given. format has a place for its name.
@@ -100,57 +119,33 @@ func checkCommand(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// ComposeRunCommand returns `peer compose run`, which takes the app as its first argument.
-func ComposeRunCommand(c *command.Parts) *cobra.Command {
-	o, entrypoint := oneOff{start: &apiv1.ExecStart{}}, ""
-	cmd := &cobra.Command{
-		Use: "run SERVICE [COMMAND]", Short: "Run a one-off command", Long: "This is `peer run --like SERVICE`.\n\n" + oneOffHelp,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return errors.New("name a service: peer compose run SERVICE [COMMAND]")
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			words, err := splitEntrypoint(entrypoint)
-			if err != nil {
-				return err
-			}
-
-			words = append(words, args[1:]...)
-			if len(words) == 0 && cmd.Flags().Changed("entrypoint") { // the container's own command would run, with its entrypoint
-				return errors.New("--entrypoint is empty, so name a command: peer compose run SERVICE COMMAND")
-			}
-			return o.run(cmd.Context(), c, args[0], words)
-		},
-	}
-	cmd.Flags().StringVar(&entrypoint, "entrypoint", "", "run this `PROGRAM`, with the command as its arguments")
-	cmd.Flags().AddFlagSet(o.flags())
-	envFlag(cmd, o.start)
-	command.Tolerate(cmd, "no-deps", "")
-	return cmd
+// complete checks the flags, and adds the command to them.
+func (o *oneOff) complete(c *command.Parts, args []string) error {
+	o.start.Args, o.start.Author = args, c.Conn.Author()
+	return cmp.Or(completeExec(o.start), measureTerminal(c.Term, o.start))
 }
 
-// splitEntrypoint splits the value of --entrypoint into words, as Compose does.
-func splitEntrypoint(text string) ([]string, error) {
-	parser := shellwords.NewParser()
-	words, err := parser.Parse(text)
-	if err != nil || parser.Position >= 0 { // it stops at an operator, such as &&
-		return nil, fmt.Errorf("--entrypoint %q is not a list of words; close its quotes, and write a script as sh -c 'SCRIPT'", text)
+// runLike runs the command in a pod that is like those of a deployed app.
+func (o *oneOff) runLike(ctx context.Context, c *command.Parts, app string) (err error) {
+	if o.start.Key, err = c.Keys.OneWorkload(ctx, []string{app}, &o.start.Container); err != nil {
+		return err
 	}
-	return words, nil
+	return o.run(ctx, c, o.start)
 }
 
-func (o *oneOff) run(ctx context.Context, c *command.Parts, app string, args []string) (err error) {
-	start := o.start
-	if start.Key, err = c.Keys.OneWorkload(ctx, []string{app}, &start.Container); err != nil {
-		return err
+// checkPeers fails if a peer is so old that it would ignore a feature, and run something else.
+func checkPeers(ctx context.Context, c *command.Parts, feature string) error {
+	machines, err := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	for _, m := range machines.GetObjects() {
+		if level.Lacks(m.GetStatus(), level.Privacy) && !m.GetDeleting() {
+			const format = "the peer of %s is too old for %s; run `peer upgrade`. Until then, `peer run --like APP` runs the deployed image"
+			return fmt.Errorf(format, m.GetKey().GetName(), feature)
+		}
 	}
-	start.Args, start.Author = args, c.Conn.Author()
-	if err := cmp.Or(completeExec(start), measureTerminal(c.Term, start)); err != nil {
-		return err
-	}
+	return err
+}
 
+func (o *oneOff) run(ctx context.Context, c *command.Parts, start *apiv1.ExecStart) error {
 	s, err := openExec(ctx, c.Conn.Peer().RunOneOff, start)
 	if err != nil {
 		return err

@@ -25,13 +25,19 @@ type sources struct {
 func (s *sources) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&s.files, "filename", "f", nil, "a file of specs, a Compose file, a directory, or - for the standard input; may be repeated")
+	s.composeFlags(cmd)
+	if cmd.Name() != "delete" {
+		f.BoolVar(&s.prune, "prune", false, "Compose: delete what has left the files, except volumes and secrets")
+	}
+}
+
+// composeFlags adds the flags that say how to read Compose files.
+func (s *sources) composeFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
 	f.StringVar(&s.compose.Name, "project", "", "Compose: the project's name, which is its namespace")
 	f.StringSliceVar(&s.compose.Profiles, "profile", nil, "Compose: also include services with these profiles")
 	f.StringSliceVar(&s.compose.Without, "without", nil, "Compose: leave out these services")
 	f.StringArrayVar(&s.compose.EnvFiles, "env-file", nil, "Compose: read variables from this file instead of .env")
-	if cmd.Name() != "delete" {
-		f.BoolVar(&s.prune, "prune", false, "Compose: delete what has left the files, except volumes and secrets")
-	}
 }
 
 // project reads the Compose files. It returns nil if there are none.

@@ -150,17 +150,25 @@ func objectsOfCompose(ctx context.Context, c *command.Parts, from sources, proje
 	if err != nil {
 		return nil, err
 	}
+	started, err := project.StartedByRuns(ctx, c.Conn.Peer(), keys)
+	if err != nil {
+		return nil, err
+	}
 	if withData { // also after a deletion without it, so the workloads of the files count as owners
 		variables := secret.Key(project.Namespace, secret.Variables) // the files need it only while its values are set
-		return slices.Concat(keys, project.Keys(), []api.Key{variables}), nil
+		return slices.Concat(keys, started, project.Keys(), []api.Key{variables}), nil
 	}
 
 	if len(keys) == 1 && compose.IsInventory(keys[0]) {
-		if _, err := c.Conn.GetOne(ctx, client.KeyTo(keys[0])); client.Is(err, api.NotFound) {
+		switch _, err := c.Conn.GetOne(ctx, client.KeyTo(keys[0])); {
+		case !client.Is(err, api.NotFound):
+		case len(started) > 0:
+			return started, nil
+		default:
 			return nil, api.Errorf(api.NotFound, "the project %s is not deployed; `peer get namespaces` lists the projects", project.Namespace)
 		}
 	}
-	return keys, nil
+	return append(keys, started...), nil
 }
 
 // withVolumes returns those of some objects that exist, and the volumes that any of them declares or has declared.

@@ -10,7 +10,6 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/command"
-	"starling.dev/starling/compose"
 	"starling.dev/starling/deploy"
 )
 
@@ -20,7 +19,8 @@ const deployHelp = "Build the images of a Compose file or a Dockerfile, send the
 	namespaceHelp + "\n\n" +
 	"COMPOSE_FILE names the files; without it, compose.override.yaml is read if it exists. Specs beside a Compose file get\n" +
 	"the digests of its builds. Images are built for the architecture of the machine that answers, and named by digest.\n" +
-	"The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n\n" +
+	"The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n" +
+	"--dry-run builds too, so that its plan has the digests, but sends nothing.\n\n" +
 	"The command succeeds when all pods have been ready for three seconds. A Dockerfile with one port and no HEALTHCHECK is\n" +
 	"ready when that port accepts connections. A failed job runs again; scheduled and manual jobs are neither started nor\n" +
 	"awaited. The cluster watches for another minute, also after an interruption, and goes back if a pod fails.\n\n" +
@@ -67,9 +67,8 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 				return errors.New("--name is for a Dockerfile alone; --project names a Compose project")
 			case docker != (fromDocker{}):
 				return docker.run(ctx, c, d, from, note)
-			case c.DryRun():
-				return planDeploy(cmd, c, from)
 			}
+			d.DryRun = c.DryRun()
 			from.compose.Build = d.Build
 			return from.retryIfOvertaken(c, func() (bool, error) { return deployFiles(ctx, c, d, from, target{dir, name}, note) })
 		},
@@ -94,7 +93,7 @@ func deployCommand(c *command.Parts, d deploy.Session) *cobra.Command {
 // target is the directory of a deploy, and the name of the deployment for a Dockerfile alone.
 type target struct{ dir, name string }
 
-// deployFiles reads and builds files, and rolls them out.
+// deployFiles reads and builds files, and rolls them out, or shows the plan of that.
 func deployFiles(
 	ctx context.Context, c *command.Parts, d deploy.Session, from sources, to target, note string,
 ) (isWritten bool, err error) {
@@ -107,6 +106,9 @@ func deployFiles(
 	}
 	if err != nil {
 		return false, err
+	}
+	if d.DryRun {
+		return false, located(planDeploy(ctx, c, d, edits), specs)
 	}
 
 	d.Commit = gitCommit(ctx, append(from.files, to.dir)[0])
@@ -131,15 +133,12 @@ func buildDockerfile(ctx context.Context, c *command.Parts, d deploy.Session, di
 	return d.Dockerfile(ctx, dir, name)
 }
 
-// planDeploy is the dry run of a deploy. It fails if the result depends on a build.
-func planDeploy(cmd *cobra.Command, c *command.Parts, from sources) error {
-	if len(from.files) == 0 {
-		return errors.New("--dry-run builds no image, so it needs a Compose file; nothing was changed")
+// planDeploy prints what a rollout of some edits would change.
+func planDeploy(ctx context.Context, c *command.Parts, d deploy.Session, edits []*apiv1.Edit) error {
+	request, err := d.Planned(ctx, edits)
+	if err != nil {
+		return err
 	}
-	from.compose.Build = func(context.Context, compose.Build) (string, error) {
-		return "", errors.New("--dry-run builds no image, and nothing was changed; `peer plan -f FILE` shows the other changes")
-	}
-
-	_, err := planFiles(cmd, c, from, "")
+	_, err = c.Plan(ctx, request, "")
 	return err
 }

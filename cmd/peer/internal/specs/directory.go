@@ -24,6 +24,8 @@ func FindFiles(cmd *cobra.Command, dir string) error {
 	return errors.Join(flag("filename").Replace(found.Files), flag("env-file").Replace(found.EnvFiles))
 }
 
+var errNoFile = errors.New("this directory has no Compose file; name the project with -n")
+
 // ProjectHere returns the namespace of this directory's Compose project, unless -n names another.
 func ProjectHere(ctx context.Context, c *command.Parts) (string, error) {
 	if given := c.Keys.GivenNamespace(); given != "" {
@@ -36,7 +38,7 @@ func ProjectHere(ctx context.Context, c *command.Parts) (string, error) {
 	}
 	from := sources{compose: here}
 	if len(from.compose.Files) == 0 {
-		return "", errors.New("this directory has no Compose file; name the project with -n")
+		return "", errNoFile
 	}
 	showLoaderWarnings(c.Term.Errs)
 	project, err := from.project(ctx)

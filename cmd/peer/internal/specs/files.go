@@ -50,7 +50,7 @@ func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, 
 	}
 	specs, edits, err := projectEdits(ctx, c.Conn.Peer(), project, specs, s.prune)
 	if err == nil { // they describe a conversion that takes effect
-		remarks(c.Term, project)
+		remarks(c.Term, project.Omitted, project.Notes)
 	}
 	return specs, edits, project, err
 }
@@ -74,11 +74,11 @@ func projectEdits(
 }
 
 // remarks prints the settings of Compose files that have no effect, and the notes about them.
-func remarks(t *terminal.Terminal, project *compose.Project) {
-	for _, text := range project.Omitted {
+func remarks(t *terminal.Terminal, omitted, notes []string) {
+	for _, text := range omitted {
 		t.Say("left out: %s", text)
 	}
-	for _, text := range project.Notes {
+	for _, text := range notes {
 		t.Say("note: %s", text)
 	}
 }
