@@ -206,7 +206,7 @@ func TestARunBeforeTheFirstDeployStartsOnlyItsDependencies(t *testing.T) {
 	}
 }
 
-func TestARunBeforeANewDeployGetsTheFilesAndChangesNothing(t *testing.T) {
+func TestARunBeforeTheNextDeployGetsTheFilesAndChangesNothing(t *testing.T) {
 	s := newRunFiles(t)
 	s.deploy()
 	s.write("db.conf", "two", "web.conf", "two", ".env", "DB_PASSWORD=the-second-password\nLEVEL=two\nAPI_TOKEN=the-second-token")

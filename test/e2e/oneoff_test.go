@@ -130,9 +130,9 @@ volumes: {backups: {}}
 	}
 
 	says(t, run(1, "client", "--exit-after", "0s", "--exit-code", "5"), "exit code 5", "deployment/blog/db created")
-	says(t, run(2, "shell", "echo $DB_PASSWORD >/backups/file"), "exit code 0")
+	says(t, run(2, "shell", "echo ${#DB_PASSWORD} letters >/backups/file"), "exit code 0")
 	c.hides(t, "only-for-one-command")
-	says(t, run(2, "shell", "/usr/bin/cat /backups/file"), "only-for-one-command")
+	says(t, run(2, "shell", "/usr/bin/cat /backups/file"), "20 letters")
 	c.must(t, 1, "compose", "down", "-f", file)
 	c.awaitGone(t, 1, "deployment/blog/db")
 	c.must(t, 1, "delete", "volume/blog/backups", "--yes")

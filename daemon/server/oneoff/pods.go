@@ -17,9 +17,9 @@ import (
 	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/sources"
 )
 
@@ -186,7 +186,7 @@ func (p *Pods) write(ctx context.Context, author, message string, e peer.Edit) e
 // delete deletes a pod, or erases a secret. It logs a failure, which the next sweep repairs.
 func (p *Pods) delete(ctx context.Context, author string, key api.Key, why string) {
 	edit := peer.Edit{Kind: peer.EditDelete, Key: key}
-	if secret.Is(key) {
+	if admit.Sealed(key) {
 		edit = peer.Erase(key)
 	}
 

@@ -74,7 +74,8 @@ func TestComposeRunTakesItsServiceFromTheFiles(t *testing.T) {
 		"--volumes=false bare ls":                  `deployment/shop/bare "a" [ls] false false`,
 	} {
 		o, s := f.run(t, strings.Fields("compose run "+line)...), last()
-		got := fmt.Sprintln(client.KeyOf(s.GetKey()), s.GetSpec()["spec.containers.app.image"], s.GetArgs(), s.GetKeepsEntrypoint(), s.GetVolumes())
+		image := s.GetSpec()["spec.containers.app.image"]
+		got := fmt.Sprintln(client.KeyOf(s.GetKey()), image, s.GetArgs(), s.GetKeepsEntrypoint(), s.GetVolumes())
 		if got != want+"\n" || o.code != 3 || o.out != "dump" || applied != nil {
 			t.Errorf("%s: asks for %s, applies %v, and ends with %+v; want %s", line, got, applied, o, want)
 		}
