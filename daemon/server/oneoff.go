@@ -34,7 +34,7 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 	}
 	pod, err := s.oneOffs.Plan(ctx, oneoff.Request{
 		App: app, Container: start.GetContainer(), Volumes: start.GetVolumes(), Image: start.GetImage(), Spec: start.GetSpec(),
-		KeepsEntrypoint: start.GetKeepsEntrypoint() && len(start.GetArgs()) > 0, Objects: objects,
+		KeepsEntrypoint: start.GetKeepsEntrypoint(), HasCommand: len(start.GetArgs()) > 0, Objects: objects,
 		Author: start.GetAuthor(), Confirmed: start.GetConfirmed(),
 	})
 	if err != nil {

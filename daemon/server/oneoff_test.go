@@ -36,12 +36,14 @@ func (u user) runOneOff(start *apiv1.ExecStart, look func(api.Fields)) error {
 	stream, err := u.RunOneOff(u.m.t.Context())
 	must(u.m.t, err)
 	defer stream.CloseResponse()
-	start.Args = []string{"a", "b"}
+	if start.Args == nil {
+		start.Args = []string{"a", "b"}
+	}
 	must(u.m.t, errors.Join(stream.Send(&apiv1.ExecInput{Start: start}), stream.CloseRequest()))
 
 	for code := uint32(0); ; {
 		out, err := stream.Receive()
-		if errors.Is(err, io.EOF) && code == 2 {
+		if errors.Is(err, io.EOF) && code == uint32(len(start.Args)) {
 			return nil
 		}
 		if err != nil {
@@ -129,6 +131,23 @@ func TestAOneOffCommandKeepsTheEntrypointAndStaysOutOfTheSpec(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "--entrypoint") {
 		t.Errorf("got %v, want a refusal of a program that may be no entrypoint", err)
 	}
+}
+
+func TestAOneOffCommandStartsNoSecondServerOnTheDataOfTheFirst(t *testing.T) {
+	m := newMachine(t)
+	m.admin.apply(object("Volume shop/data", "type: directory"), workload("Deployment shop/web", "mounts: {d: {volume: data, path: /d}}"))
+	run := func(volumes bool, args ...string) error {
+		start := &apiv1.ExecStart{Key: shopWeb, KeepsEntrypoint: true, Volumes: volumes, Args: append([]string{}, args...)}
+		return m.admin.runOneOff(start, func(api.Fields) {})
+	}
+
+	if err := run(true); err == nil || !strings.Contains(err.Error(), "would run twice") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	must(t, run(true, "psql"))
+	must(t, run(false))
+	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{switchTo("web", api.TargetStopped)}})
+	must(t, run(true))
 }
 
 func TestAGivenSpecGetsTheDigestOfItsDeployedTag(t *testing.T) {

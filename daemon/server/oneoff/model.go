@@ -41,7 +41,7 @@ func modelFor(c *peer.Core, r Request) (m model, fault *api.Error) {
 		m.Spec[at+".image"] = api.Str(r.Image)
 		delete(m.Spec, at+".refresh")
 	}
-	if !r.KeepsEntrypoint {
+	if !r.KeepsEntrypoint || !r.HasCommand {
 		return m, nil
 	}
 
@@ -52,6 +52,20 @@ func modelFor(c *peer.Core, r Request) (m model, fault *api.Error) {
 	}
 	m.Spec[at+".args"] = api.List(placeholder)
 	return m, nil
+}
+
+// refuseSecondServer fails if a pod would run the program of a running app on its volumes. A database would not notice the other one,
+// and damage the data. Only `peer compose run`, which keeps the entrypoint, mounts volumes unasked.
+func refuseSecondServer(c *peer.Core, r Request, spec api.Fields) *api.Error {
+	seen, exists := c.See(r.App)
+	if !r.KeepsEntrypoint || r.HasCommand || !pod.HasVolumes(spec) || !exists {
+		return nil
+	}
+	if seen.Object.Deleted || seen.Kind.Table.RunsToEnd || seen.Object.Fields.String("lifecycle.target") == api.TargetStopped {
+		return nil
+	}
+	const format = "the program of %s would run twice on the same volumes; name a command, stop the service, or add --volumes=false"
+	return api.Errorf(api.Invalid, format, r.App)
 }
 
 // given returns the model with the spec of a request. If the app runs the same tag, the model gets its digest, as a deploy would.

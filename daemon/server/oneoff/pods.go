@@ -41,8 +41,8 @@ type Request struct {
 	App       api.Key
 	Container string
 	Volumes   bool
-	// KeepsEntrypoint gives the container one argument, which the command's words replace.
-	KeepsEntrypoint bool
+	// KeepsEntrypoint, with HasCommand, gives the container one argument, which the command's words replace.
+	KeepsEntrypoint, HasCommand bool
 
 	// Image replaces that of the container, and Spec the whole spec of the app's pods. Objects creates volumes and secrets with the
 	// pod; the secrets also go with it. All are optional.
@@ -91,7 +91,7 @@ func (p *Pods) Plan(ctx context.Context, r Request) (planned Pod, err error) {
 			return fault
 		}
 		planned.spec, planned.Unmounted, fault = m.Fields()
-		return fault
+		return cmp.Or(fault, refuseSecondServer(c, r, planned.spec))
 	})
 	return planned, err
 }

@@ -89,7 +89,9 @@ func (r *RunFiles) Prepare(cmd *cobra.Command, service string, start *apiv1.Exec
 
 		start := proto.CloneOf(start)
 		start.Key, start.Container, start.Spec, start.Objects = client.KeyTo(plan.Workload), plan.Container, plan.Spec, plan.Objects
-		start.KeepsEntrypoint = start.GetKeepsEntrypoint() && plan.HasEntrypoint
+		if !plan.HasEntrypoint && len(start.GetArgs()) > 0 {
+			start.KeepsEntrypoint = false
+		}
 		return false, c.WithConsent(ctx, func(confirmed bool) error {
 			start.Confirmed = confirmed
 			return run(start)
