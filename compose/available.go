@@ -102,6 +102,7 @@ func allowedMachines(ctx context.Context, c Cluster, key api.Key, f api.Fields) 
 	machines := map[string]api.Fields{}
 	for _, m := range all.GetObjects() {
 		o := &lifecycle.Object{Key: api.Key{Name: m.GetKey().GetName()}, Fields: m.GetFields()}
+		o.Results = map[string]lifecycle.Result{"inventory": {Outputs: m.GetStatus()}} // it has the processor
 		if o.Fields.String("lifecycle.target") == api.TargetDrained && len(cdiRequests(deployed.GetFields())) == 0 {
 			continue
 		}

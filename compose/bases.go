@@ -42,9 +42,10 @@ func (s *service) takeBases(in *types.BuildConfig) map[string]Build {
 func (s *service) buildOf(name string) Build {
 	scratch := newConversion(s.computer)
 	scratch.Namespace, scratch.source, scratch.vars, scratch.building = s.Namespace, s.source, s.vars, true
+	scratch.machines = s.machines
 	copied := s.source.WithServicesDisabled().AllServices()
 	base := service{conversion: scratch, in: copied[name], place: place{scratch, "services." + name}}
-	base.build(base.takeImage())
+	base.build(base.takeImage(), base.takeArchitecture())
 
 	if _, selected := s.source.Services[name]; !selected { // otherwise it reports them itself
 		s.Omitted, s.errs = append(s.Omitted, scratch.Omitted...), append(s.errs, scratch.errs...)

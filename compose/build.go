@@ -24,15 +24,20 @@ type Build struct {
 	Dockerfile string
 	// Flags are for the build command of docker, podman and buildah.
 	Flags []string
+	// Secrets holds the variables that the flags name as secrets. The builder needs them in its environment.
+	Secrets map[string]string
+	// Architecture is the processor that the service asks for, as in amd64, or "" for that of the machines.
+	Architecture string
 	// Bases holds the builds of other services whose images this one uses, by the name of their additional context.
 	Bases map[string]Build
 }
 
-func (s *service) build(image string) {
-	in := take(&s.in.Build)
+func (s *service) build(image, architecture string) {
+	in := s.in.Build
 	if in == nil {
 		return
 	}
+	s.in.Build = nil // it is left out as a whole, or reported below
 	if s.computer.IsPasted() && s.source.Services[s.in.Name].Image == "" {
 		s.refuseUnpasted("build", "the image's source")
 	}
@@ -44,7 +49,10 @@ func (s *service) build(image string) {
 		return
 	}
 	accept(&s.in.PullPolicy, types.PullPolicyBuild, types.PullPolicyNever)
-	b := Build{Image: image, Context: take(&in.Context), Dockerfile: take(&in.DockerfileInline)}
+	b := Build{Image: image, Architecture: architecture, Context: take(&in.Context), Dockerfile: take(&in.DockerfileInline)}
+	if slices.Equal(in.Platforms, []string{"linux/" + architecture}) {
+		in.Platforms = nil
+	}
 	if strings.HasPrefix(b.Context, "-") {
 		s.refuse("build.context", "%s is neither a directory nor a URL", b.Context)
 	}
@@ -72,15 +80,12 @@ func (s *service) build(image string) {
 	b.Bases = s.takeBases(in)
 	flag("build-context", take(&in.AdditionalContexts).Values()...)
 	flag("add-host", take(&in.ExtraHosts).AsList(":")...)
-	for _, key := range take(&in.SSH) {
-		flag("ssh", strings.TrimSuffix(key.ID+"="+key.Path, "="))
+	for key := range s.items("build.ssh", (*[]types.SSHKey)(&in.SSH)) {
+		flag("ssh", strings.TrimSuffix(take(&key.ID)+"="+take(&key.Path), "="))
 	}
-	for _, use := range take(&in.Secrets) {
-		if id, from := cmp.Or(use.Target, use.Source), s.source.Secrets[use.Source]; from.File != "" {
-			flag("secret", "id="+id+",src="+from.File)
-		} else {
-			flag("secret", "id="+id+",env="+from.Environment)
-		}
+	for use := range s.items("build.secrets", &in.Secrets) {
+		name := take(&use.Source)
+		flag("secret", "id="+cmp.Or(take(&use.Target), name)+","+s.buildSecret(&b, name))
 	}
 	if take(&in.NoCache) {
 		flag("no-cache", "true")
@@ -94,6 +99,31 @@ func (s *service) build(image string) {
 	} else if !reflect.DeepEqual(s.builds[i], b) {
 		s.refuse("build", "another service builds a different image as %s; rename one of them", image)
 	}
+}
+
+// buildSecret gives a build one of the project's secrets, and returns the part of its flag that says where it is.
+func (s *service) buildSecret(b *Build, name string) string {
+	d := s.source.Secrets[name]
+	if d.File != "" {
+		return "src=" + d.File
+	}
+
+	value, isSet := s.vars.lookUpResolved(d.Environment, d.Content)
+	value = s.vars.reveal(value)
+	switch {
+	case d.Environment == "":
+		s.refuse("build.secrets", "%s is external, and a build can't read the cluster's secrets; give it a file or an environment", name)
+	case reference.MatchString(value):
+		s.refuse("build.secrets", "the stored value of %s can't be read; set it in .env", d.Environment)
+	case !isSet:
+		s.note("%s is not set, and so is empty; set it in .env", d.Environment)
+	}
+
+	if b.Secrets == nil {
+		b.Secrets = map[string]string{}
+	}
+	b.Secrets[d.Environment] = value
+	return "env=" + d.Environment
 }
 
 // buildAll builds the images, and makes all containers that name one use the result.

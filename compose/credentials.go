@@ -2,6 +2,7 @@ package compose
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -133,6 +134,12 @@ func (v *variables) storedName(name, value string) string {
 // collect finds the credentials that the files are given, also those that services get without a variable.
 func (v *variables) collect(project *types.Project, scalars []scalar) {
 	v.findShaping(scalars)
+	for _, name := range slices.Sorted(maps.Keys(project.Secrets)) {
+		if d := project.Secrets[name]; d.Environment != "" {
+			v.addVariant(d.Environment, d.Content)
+		}
+	}
+
 	for name, values := range v.variants {
 		for _, text := range values {
 			if v.isCredential(project, name, text) {

@@ -93,3 +93,35 @@ func awaitedReady(f api.Fields) []string {
 func without(list, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
 }
+
+func (s *service) dependencies() {
+	var keys, ready []string
+	for name, on := range s.entries("depends_on", &s.in.DependsOn) {
+		condition, isRequired, restarts := take(&on.Condition), take(&on.Required), take(&on.Restart)
+		other, isSelected := s.source.Services[name]
+		if !isSelected {
+			continue // it is optional, and its profile is off
+		}
+		if s.workload(other) == s.workload(s.in) {
+			continue // see networkMode
+		}
+		if isScheduled(other) {
+			s.refuse("depends_on."+name, "%s runs only at the times of its %s; remove one of the two settings", name, scheduleExtension)
+		}
+
+		keys = append(keys, s.workload(other).String())
+		if condition != types.ServiceConditionStarted {
+			ready = append(ready, s.workload(other).String())
+		}
+
+		if !isRequired && condition != types.ServiceConditionStarted {
+			s.omit("depends_on."+name+".required", "the service waits for %s even if that fails", name)
+		}
+		linked := slices.ContainsFunc(s.in.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") })
+		if restarts && !linked { // the loader sets it for links
+			s.omit("depends_on."+name+".restart", "the service keeps running when %s restarts", name)
+		}
+	}
+	s.set("spec.dependsOn", api.List(unique(keys)...))
+	awaitReady(s.out, ready)
+}

@@ -15,24 +15,28 @@ import (
 // devices converts devices, gpus, the reservations of devices, and runtime: nvidia. It needs the container's variables.
 func (s *service) devices() {
 	var paths, requests []string
-	for _, d := range take(&s.in.Devices) {
-		switch isName := device.Check(d.Source) == nil; {
-		case isName && cmp.Or(d.Target, d.Source) == d.Source:
-			requests = append(requests, d.Source)
+	for d := range s.items("devices", &s.in.Devices) {
+		source := take(&d.Source)
+		target, permissions := cmp.Or(take(&d.Target), source), cmp.Or(take(&d.Permissions), "rwm")
+
+		switch isName := device.Check(source) == nil; {
+		case isName && target == source:
+			requests = append(requests, source)
 		case isName: // the loader has split a name such as nvidia.com/gpu=0:1
-			requests = append(requests, d.Source+":"+d.Target)
+			requests = append(requests, source+":"+target)
 		default:
-			paths = append(paths, d.Source+":"+cmp.Or(d.Target, d.Source)+":"+cmp.Or(d.Permissions, "rwm"))
+			paths = append(paths, source+":"+target+":"+permissions)
 		}
 	}
 
-	for _, r := range take(&s.in.Gpus) {
+	for r := range s.items("gpus", &s.in.Gpus) {
 		r.Capabilities = append(r.Capabilities, "gpu")
-		requests = append(requests, deviceRequests(s.place, "gpus", r)...)
+		requests = append(requests, deviceRequests(s.place, "gpus", takeRequest(r))...)
 	}
 	if reserved := s.in.Deploy.Resources.Reservations; reserved != nil {
-		for _, r := range take(&reserved.Devices) {
-			requests = append(requests, deviceRequests(s.place, "deploy.resources.reservations.devices", r)...)
+		const field = "deploy.resources.reservations.devices"
+		for r := range s.items(field, &reserved.Devices) {
+			requests = append(requests, deviceRequests(s.place, field, takeRequest(r))...)
 		}
 	}
 
@@ -43,6 +47,11 @@ func (s *service) devices() {
 
 	s.set(app+"devices", api.List(paths...))
 	s.set(app+"cdi", api.List(unique(requests)...))
+}
+
+// takeRequest takes the keys that choose devices.
+func takeRequest(r *types.DeviceRequest) types.DeviceRequest {
+	return types.DeviceRequest{Capabilities: take(&r.Capabilities), Driver: take(&r.Driver), Count: take(&r.Count), IDs: take(&r.IDs)}
 }
 
 // visibleGPUs returns the requests for the GPUs that NVIDIA's runtime would give a container.
@@ -96,6 +105,5 @@ func deviceRequests(at place, field string, r types.DeviceRequest) (list []strin
 		at.omit(field, "its driver or its IDs name no CDI device; write the device as in `devices: [vendor.com/class=name]`")
 		return nil
 	}
-	at.rest(field+".options", r.Options)
 	return list
 }

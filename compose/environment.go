@@ -11,7 +11,6 @@ import (
 
 // environment converts the container's variables.
 func (s *service) environment() {
-	s.in.EnvFiles = nil // the loader has read them
 	env := take(&s.in.Environment)
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		if env[name] != nil { // as in Compose, the container doesn't get one without a value

@@ -1,24 +1,40 @@
 package compose
 
 import (
-	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
 )
 
-// serviceExtensions lists the extensions that a service may have, without their x-.
-var serviceExtensions = []string{
-	"admit", "apart", "disposable", "error-page", "ipv4-names", "metadata", "on-loss", "replicates", "schedule", "share-volumes", "site",
-	"sleep", "update",
+// extensions lists our own keys of a service.
+var extensions = []string{
+	admitExtension, "x-apart", "x-disposable", errorPageExtension, "x-ipv4-names", metadataExtension, onLossExtension, "x-replicates",
+	scheduleExtension, shareExtension, siteExtension, "x-sleep", updateExtension,
 }
 
-// omitMisspeltExtensions reports the extensions of a service that resemble a known one. The others belong to other tools.
-func omitMisspeltExtensions(s *service) {
-	for extension := range s.in.Extensions {
-		name := strings.TrimPrefix(extension, "x-")
-		if nearest := api.Nearest(name, serviceExtensions); nearest != "" && !slices.Contains(serviceExtensions, name) {
-			s.omit(extension, "it is unknown; did you mean x-%s?", nearest)
+// omitStrayExtensions reports the keys that are meant as ours, but are misspelt or stand below deploy. Others belong to other tools.
+func (s *service) omitStrayExtensions() {
+	for key := range s.in.Extensions {
+		if meant := meantExtension(key); meant != "" && meant != key {
+			s.omit(key, "it is unknown; did you mean %s?", meant)
 		}
 	}
+	for key := range s.in.Deploy.Extensions {
+		if meant := meantExtension(key); meant != "" {
+			s.omit("deploy."+key, "write %s beside deploy, not below it", meant)
+		}
+	}
+}
+
+// meantExtension returns the one of our keys that a key resembles, or "".
+func meantExtension(key string) string {
+	var names []string
+	for _, own := range extensions {
+		names = append(names, strings.TrimPrefix(own, "x-"))
+	}
+
+	if name := api.Nearest(strings.TrimPrefix(key, "x-"), names); name != "" {
+		return "x-" + name
+	}
+	return ""
 }

@@ -13,33 +13,33 @@ import (
 
 // hooks converts post_start and pre_stop. It reads the service's environment and `privileged`, so it runs before their conversion.
 func (s *service) hooks() {
-	s.hooksAt("post_start", "postStart", take(&s.in.PostStart))
-	s.hooksAt("pre_stop", "preStop", take(&s.in.PreStop))
+	s.hooksAt("post_start", "postStart", &s.in.PostStart)
+	s.hooksAt("pre_stop", "preStop", &s.in.PreStop)
 }
 
 // hooksAt converts the hooks of a moment. Their names keep the order of the list. Since each may rely on the earlier ones, it omits all
 // if one can't be converted.
-func (s *service) hooksAt(setting, moment string, list []types.ServiceHook) {
+func (s *service) hooksAt(setting, moment string, list *[]types.ServiceHook) {
 	scratch := service{conversion: s.conversion, place: s.place, out: api.Fields{}}
-	for i, h := range list {
+	i := 0
+	for h := range s.items(setting, list) {
 		at := fmt.Sprintf("%s%s.hook-%02d.", app, moment, i+1)
-		scratch.out[at+"command"] = api.List(s.sealWords(hookAt(setting, i), h.Command)...)
-		if user := strings.Trim(h.User, ":"); user != "" {
-			scratch.out[at+"user"] = api.Str(user)
-		}
-		scratch.set(at+"workdir", api.Str(h.WorkingDir))
-		for name, value := range s.ownVariables(h) {
+		scratch.out[at+"command"] = api.List(s.sealWords(hookAt(setting, i), take(&h.Command))...)
+		scratch.set(at+"user", api.Str(userOf(take(&h.User))))
+		scratch.set(at+"workdir", api.Str(take(&h.WorkingDir)))
+		for name, value := range s.ownVariables(*h) {
 			variable := entry{s.in.Name, hookAt(setting, i) + "." + name}
 			scratch.out[api.Child(at+"env", name)] = api.Str(s.seal(variable, value, s.vars.words[variable]))
 		}
-		for name, value := range h.Environment {
+		for name, value := range take(&h.Environment) {
 			if value == nil {
 				s.omit(setting+".environment."+name, "it has no value, so the hook gets that of its container, if there is one")
 			}
 		}
-		if h.Privileged && !s.in.Privileged {
+		if take(&h.Privileged) && !s.in.Privileged {
 			s.omit(setting+".privileged", "a hook has the rights of its container")
 		}
+		i++
 	}
 
 	if problem := hookProblem(scratch.out, moment); problem != "" {

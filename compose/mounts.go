@@ -5,14 +5,12 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
@@ -27,21 +25,8 @@ func (s *service) mounts() {
 		s.inherit(from)
 	}
 	s.addAdoptedVolumes()
-	for _, v := range take(&in.Volumes) {
-		switch v.Type {
-		case types.VolumeTypeVolume:
-			if v.Source == "" && isWindowsPath(v.Target) {
-				s.omit("volumes", "Compose reads %s as one path on a drive, so nothing is mounted at %s; give the volume a longer name",
-					v.Target, v.Target[2:])
-			}
-			s.mountVolume(v)
-		case types.VolumeTypeBind:
-			s.mountPath(v)
-		case types.VolumeTypeTmpfs:
-			s.mountTmpfsVolume(v)
-		default:
-			s.omit("volumes", "the type %s, at %s, has no counterpart", v.Type, v.Target)
-		}
+	for v := range s.items("volumes", &in.Volumes) {
+		s.mountEntry(v)
 	}
 	for _, text := range take(&in.Tmpfs) {
 		s.mountTmpfs(text)
@@ -49,11 +34,42 @@ func (s *service) mounts() {
 	if size := take(&in.ShmSize); size > 0 {
 		s.tmpfs("/dev/shm", size)
 	}
-	for _, c := range take(&in.Configs) {
-		s.mountValue(config.Key, "/", types.FileReferenceConfig(c), types.FileObjectConfig(s.source.Configs[c.Source]))
+	for c := range s.items("configs", &in.Configs) {
+		use := takeUse((*types.FileReferenceConfig)(c))
+		s.mountValue(config.Key, "/", use, types.FileObjectConfig(s.source.Configs[use.Source]))
 	}
-	for _, c := range take(&in.Secrets) {
-		s.mountValue(secret.Key, "/run/secrets", types.FileReferenceConfig(c), types.FileObjectConfig(s.source.Secrets[c.Source]))
+	for c := range s.items("secrets", &in.Secrets) {
+		use := takeUse((*types.FileReferenceConfig)(c))
+		s.mountValue(secret.Key, "/run/secrets", use, types.FileObjectConfig(s.source.Secrets[use.Source]))
+	}
+}
+
+// mountEntry converts an entry of volumes.
+func (s *service) mountEntry(entry *types.ServiceVolumeConfig) {
+	v := types.ServiceVolumeConfig{
+		Source: take(&entry.Source), Target: take(&entry.Target), ReadOnly: take(&entry.ReadOnly),
+		Volume: entry.Volume, Tmpfs: entry.Tmpfs, Extensions: entry.Extensions,
+	}
+	mustExist := false
+	if b := entry.Bind; b != nil {
+		mustExist = !bool(take(&b.CreateHostPath))
+		accept(&b.Propagation, "rprivate", "private")
+		accept(&b.Recursive, "enabled")
+	}
+
+	switch kind := take(&entry.Type); kind {
+	case types.VolumeTypeVolume:
+		if v.Source == "" && isWindowsPath(v.Target) {
+			s.omit("volumes", "Compose reads %s as one path on a drive, so nothing is mounted at %s; give the volume a longer name",
+				v.Target, v.Target[2:])
+		}
+		s.mountVolume(v)
+	case types.VolumeTypeBind:
+		s.mountPath(v, mustExist)
+	case types.VolumeTypeTmpfs:
+		s.mountTmpfsVolume(v)
+	default:
+		s.omit("volumes", "the type %s, at %s, has no counterpart", kind, v.Target)
 	}
 }
 
@@ -110,36 +126,38 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 	if subpath := path.Clean(take(&options.Subpath)); subpath != "." {
 		s.out[at+"subpath"] = api.Str(subpath)
 	}
-	s.rest("volumes.volume", options)
-	switch d := withoutIdleOptions(s.source.Volumes[v.Source]); {
+
+	d := withoutIdleOptions(s.source.Volumes[v.Source])
+	name, driver := take(&d.Name), takeDriver(&d)
+	switch {
 	case v.Source == "" && s.job:
 		s.out[at+"volume"] = s.declare(s.in.Name+v.Target, s.path)
 	case v.Source == "":
 		s.out["spec.volumes."+strings.TrimPrefix(at, app+"mounts.")+"type"] = api.Str("directory")
-	case bool(d.External):
-		s.out[at+"volume"] = api.Str(nameOf(d.Name))
+	case bool(take(&d.External)):
+		s.out[at+"volume"] = api.Str(nameOf(name))
 		if !s.takingOver {
-			s.note("volumes.%s is external, so %s must exist; projects can't share a volume", v.Source, s.key("Volume", d.Name))
+			s.note("volumes.%s is external, so %s must exist; projects can't share a volume", v.Source, s.key("Volume", name))
 		}
-	case driverOf(d).binds():
-		readOnly := v.ReadOnly || slices.Contains(driverOf(d).options, "ro")
+	case driver.binds():
+		readOnly := v.ReadOnly || slices.Contains(driver.options, "ro")
 		s.set(at+"readonly", api.Bool(readOnly))
-		s.mountMachine(at, d.DriverOpts["device"], readOnly)
-	case driverOf(d).protocol() != "":
+		s.mountMachine(at, driver.device, readOnly)
+	case driver.protocol() != "":
 		delete(s.out, at+"fromImage")
-		mountShare(s, at, v.Source, driverOf(d))
-	case len(d.DriverOpts) > 0 || !accept(&d.Driver, "", "local"):
+		mountShare(s, at, v.Source, driver)
+	case driver.fsType+driver.device != "" || len(d.DriverOpts) > 0 || d.Driver != "":
 		s.out[at+"volume"] = api.Str(nameOf(v.Source)) // avoids a second error
 		s.refuse("volumes", "the driver of %s has no counterpart; mount the storage on the machines, and write its absolute path", v.Source)
 	default:
-		name, own := strings.CutPrefix(take(&d.Name), s.source.Name+"_") // the loader's default has this prefix
+		name, own := strings.CutPrefix(name, s.source.Name+"_") // the loader's default has this prefix
 		if !own {
 			s.note("volumes.%s becomes %s; unlike in Docker, another project with the name %s gets a volume of its own",
 				v.Source, volume.Key(s.Namespace, nameOf(name)), name)
 		}
 		s.out[at+"volume"] = s.declare(name, "volumes."+v.Source)
-		place{s.conversion, "volumes"}.rest(v.Source, d)
 	}
+	place{s.conversion, "volumes"}.rest(v.Source, d)
 }
 
 func (s *service) mountMachine(at, source string, readOnly bool) {
@@ -151,7 +169,7 @@ func (s *service) mountMachine(at, source string, readOnly bool) {
 }
 
 // mountPath converts a bind mount. A relative path means files of the project, and an absolute one those of the machine.
-func (s *service) mountPath(v types.ServiceVolumeConfig) {
+func (s *service) mountPath(v types.ServiceVolumeConfig, mustExist bool) {
 	source := slashed(v.Source)
 	if path.Base(source) == "docker.sock" || path.Base(v.Target) == "docker.sock" {
 		s.refuseDocker("volumes")
@@ -166,9 +184,6 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		}
 		s.omit("volumes", problem, v.Source) // earlier releases accept it, with an empty volume
 		onMachine = false
-	}
-	if b := v.Bind; b != nil && (b.Recursive != "" || !accept(&b.Propagation, "", "rprivate")) {
-		s.omit("volumes.bind", "the mount at %s is recursive and private", v.Target)
 	}
 	at := s.mount(v.Target, v.ReadOnly)
 	if onMachine {
@@ -192,7 +207,9 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	if err != nil {
 		s.refuse("volumes", "%s can't be stored in the cluster: %v; %s", name, err, elsewhere)
 	}
-	if found.missing && path.Ext(v.Target) != "" && path.Ext(v.Target) == path.Ext(source) {
+	if found.missing && mustExist {
+		s.refuse("volumes", "%s does not exist, and create_host_path is false; create it", name)
+	} else if found.missing && path.Ext(v.Target) != "" && path.Ext(v.Target) == path.Ext(source) {
 		s.note("%s does not exist, so %s gets a directory at %s", name, s.in.Name, v.Target)
 	} else if found.empty() {
 		s.note("%s has no files, so it becomes an empty volume; files that you add to it here arrive only with an apply, or by `peer cp`", name)
@@ -233,79 +250,4 @@ func (s *service) written(source, name string) (written bool) {
 		}
 	}
 	return written
-}
-
-// mountValue converts one of a service's configs or secrets.
-func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir string, use types.FileReferenceConfig, d types.FileObjectConfig) {
-	key, target := keyOf(s.Namespace, nameOf(use.Source)), cmp.Or(use.Target, use.Source)
-	if !path.IsAbs(target) {
-		target = path.Join(dir, target)
-	}
-	field, f := strings.ToLower(key.Kind)+"s."+use.Source, files{single: "value"}
-	switch {
-	case bool(d.External):
-		key.Name = nameOf(d.Name)
-	case d.File != "" && s.computer.IsPasted():
-		s.refuseUnpasted(field, d.File)
-	case d.File != "":
-		var err error
-		if f, err = s.read(d.File); err != nil || f.missing {
-			s.refuse(field, "read %s: %v", d.File, cmp.Or(err, fs.ErrNotExist))
-		}
-	case d.Environment != "" && (secret.Is(key) || confidential(d.Environment)):
-		key, f.single = secret.Key(s.Namespace, variablesSecret), d.Environment
-		s.storeMounted(d.Environment)
-	default:
-		if d.Environment != "" {
-			var set bool
-			d.Content, set = s.vars.lookUp(d.Environment)
-			if !set {
-				s.note("%s is not set, and so is empty; set it in .env", d.Environment)
-			}
-		}
-		f.content = map[string]string{f.single: s.contentOf(field, d.Content)}
-	}
-	if use.Mode != nil && *use.Mode&0o111 != 0 {
-		f.executable = []string{f.single}
-	}
-	if use.UID+use.GID != "" || use.Mode != nil {
-		s.own(field, use, &f)
-	}
-	s.mountFiles(s.mount(target, false), key, field, f)
-	d.Name, d.File, d.Environment, d.Content, d.External = "", "", "", "", false
-	s.rest(field, d)
-}
-
-// contentOf returns the text of a config with its stored credentials. A generated one is not known yet.
-func (s *service) contentOf(field, text string) string {
-	text = s.vars.reveal(text)
-	if missing := referredTo(text); len(missing) > 0 {
-		s.refuse(field, "%s is not set, and a file can't get a generated value; set it in .env", missing[0])
-	}
-	return text
-}
-
-// own gives a config or secret the mode and owner that a service asks for.
-func (s *service) own(field string, use types.FileReferenceConfig, f *files) {
-	if f.single == "" {
-		s.refuse(field, "a directory has no uid, gid or mode; set them on its files")
-		return
-	}
-
-	a := cmp.Or(f.attributes[f.single], host.Attributes{Mode: 0o444})
-	if use.Mode != nil {
-		a.Mode = fs.FileMode(*use.Mode).Perm()
-	}
-
-	uid, badUser := strconv.ParseUint(cmp.Or(use.UID, strconv.Itoa(a.UID)), 10, 31)
-	gid, badGroup := strconv.ParseUint(cmp.Or(use.GID, strconv.Itoa(a.GID)), 10, 31)
-	if badUser != nil || badGroup != nil {
-		s.refuse(field, "write uid and gid as numbers")
-	}
-
-	a.UID, a.GID = int(uid), int(gid)
-	f.attributes = map[string]host.Attributes{f.single: a}
-	if a.Mode&0o100 == 0 {
-		f.executable = nil
-	}
 }

@@ -25,7 +25,7 @@ func (s *service) network() {
 	accept(&s.in.NetworkMode, "bridge")
 	java := slices.ContainsFunc(slices.Collect(maps.Values(s.out)), func(v string) bool { return strings.Contains(v, "preferIPv4Stack=true") })
 	s.set(pod.FieldAlias, api.Bool(!s.hasHostNetwork() && !s.out.Has(app+"security.noNetwork")))
-	s.set("spec.network.ipv4Names", api.Bool(java || s.in.Extensions["x-ipv4-names"] == true))
+	s.set("spec.network.ipv4Names", api.Bool(s.isSwitchedOn("x-ipv4-names", s.in.Extensions) || java))
 	for name, addresses := range take(&s.in.ExtraHosts) {
 		s.set(api.Child("spec.extraHosts", name), strings.ReplaceAll(api.List(addresses...), "host-gateway", "machine"))
 	}
@@ -33,7 +33,6 @@ func (s *service) network() {
 		joinHostNetwork(s)
 	}
 	s.ports()
-	omitMisspeltExtensions(s)
 	convertSleep(s)
 	convertErrorPage(s)
 	for _, e := range take(&s.in.Expose) { // others reach all ports anyway, so ranges need no names
@@ -44,17 +43,20 @@ func (s *service) network() {
 	s.nameservers()
 	s.labels()
 	s.separation()
-	s.fixedAddresses()
 	s.names()
+	s.endpoints()
 	convertAdmissions(s)
 }
 
-// fixedAddresses omits the addresses that the service has in Docker's networks.
-func (s *service) fixedAddresses() {
-	for name, n := range s.in.Networks {
+// endpoints omits the addresses that the service has in Docker's networks, and their other keys. The aliases must have been taken.
+func (s *service) endpoints() {
+	for name, entry := range s.entries("networks", &s.in.Networks) {
+		n := *entry
 		if n == nil {
 			continue
 		}
+
+		acceptOn(&n.UseServiceNameAlias)
 		for field, address := range map[string]string{"ipv4_address": take(&n.Ipv4Address), "ipv6_address": take(&n.Ipv6Address)} {
 			if address != "" {
 				s.omit("networks."+name+"."+field, "the cluster chooses the addresses; instead of %s, use the name %s, "+

@@ -29,7 +29,13 @@ func mappingOf(p types.ServicePortConfig) (m mapping, ok bool) {
 
 // ports converts `ports`. The loader has split ranges into single ports, of which a spec can't hold thousands.
 func (s *service) ports() {
-	written := take(&s.in.Ports)
+	var written []types.ServicePortConfig
+	for p := range s.items("ports", &s.in.Ports) {
+		written = append(written, types.ServicePortConfig{
+			Mode: take(&p.Mode), HostIP: take(&p.HostIP), Target: take(&p.Target), Published: take(&p.Published), Protocol: take(&p.Protocol),
+		})
+	}
+
 	all := s.publishable(written)
 	inRange := s.publishRanges(all)
 	for _, p := range all {
@@ -57,6 +63,8 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 		switch address := cmp.Or(p.HostIP, bound); {
 		case !isPortOrRange(p.Published):
 			s.refuse("ports", "published: %q is neither a port nor a range such as 8000-8010", p.Published)
+		case !slices.Contains([]string{"", "tcp", "udp", "sctp"}, strings.ToLower(p.Protocol)):
+			s.refuse("ports", "protocol: %q is neither tcp nor udp", p.Protocol)
 		case internal:
 			private["internal networks"] = append(private["internal networks"], int(p.Target))
 		case strings.EqualFold(p.Protocol, "sctp"):

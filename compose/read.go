@@ -3,24 +3,19 @@ package compose
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/computer"
 	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/textfile"
-	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"
-	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/secret"
 )
 
 // Options configures [Read].
@@ -138,7 +133,7 @@ func readFrom(ctx context.Context, from computer.Access, o Options) (*Project, e
 	if err == nil {
 		o.Without = withPreStarts(p.source, o.Without)
 		c := o.Cluster
-		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, c), p.keepUnrecorded(), p.findRoots(ctx, c)); err != nil {
+		if err := cmp.Or(p.adopt(ctx, o), p.followDeployed(ctx, c), p.keepUnrecorded(), p.findRoots(ctx, c), p.findMachines(ctx, c)); err != nil {
 			return nil, err // it is no fault of the files
 		}
 		err = p.convert(o.Without)
@@ -166,205 +161,6 @@ func (p *Project) Keys() []api.Key { return slices.SortedFunc(maps.Keys(p.Object
 
 func (p *Project) note(format string, args ...any) {
 	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
-}
-
-// conversion converts a project.
-type conversion struct {
-	*Project
-	computer  computer.Access
-	dir       string         // of the first file
-	source    *types.Project // never modified by the conversion of a service
-	vars      variables
-	origins   map[api.Key]string // the place in the files that each object comes from
-	published map[int]string     // services by port
-	awaiting  map[awaiting]bool
-	guests    map[string]api.Fields // by service; see hostOf
-	shared    []*conversion         // the loaded projects of proxyVariable
-	proxies   *proxies
-	prefixes  []prefixRoute
-	wildcards []wildcardGuard
-	logins    []login
-	loopback  []int // the ports at 127.0.0.1
-	separated bool  // see isSeparated
-	lines     settingLines
-	scalars   []scalar // of all files; a key has no path
-	errs      []error
-	building  bool
-	// namesItself means that proxyVariable lists this project, too.
-	namesItself bool
-	// hasCluster means that the deployed objects are known.
-	hasCluster bool
-	deployed   map[string]api.Fields // the workloads in the cluster, by service
-	// hasOwnVolume has those directories around or inside of mounted ones that have a volume in the cluster.
-	hasOwnVolume map[string]bool
-	// roots maps the mounted directories that are parts of another's volume to that other one. All are relative.
-	roots  map[string]string
-	builds []Build
-	// takingOver means that images and external volumes are about to come from Docker.
-	takingOver bool
-}
-
-func newConversion(from computer.Access) *conversion {
-	project := &Project{
-		Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}, labelled: map[api.Key][]string{},
-		unread: map[string]string{}, hasOnLoss: map[api.Key]bool{},
-	}
-	return &conversion{
-		Project: project, computer: from, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
-		vars: newVariables(project, from.Home()),
-	}
-}
-
-// objectsOf returns the objects that services which are not selected may have from an earlier apply. Their images count as unbuilt.
-func (p *conversion) objectsOf(names []string) (keys []api.Key) {
-	copied := p.source.WithServicesDisabled()
-	for _, name := range names {
-		scratch := newConversion(p.computer)
-		scratch.Namespace, scratch.source, scratch.vars, scratch.awaiting = p.Namespace, p.source, p.vars, p.awaiting
-		scratch.separated, scratch.proxies, scratch.adoption = p.separated, p.proxies, p.adoption
-		scratch.roots = p.roots
-		s := service{conversion: scratch, in: copied.DisabledServices[name], place: place{scratch, "services." + name}}
-		s.convert()
-		p.unbuilt = append(p.unbuilt, scratch.unbuilt...)
-		keys = append(keys, pod.Sources(p.Namespace, p.deployed[name])...)
-		keys = append(append(keys, scratch.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
-	}
-	return keys
-}
-
-func (p *conversion) convert(without []string) error {
-	p.Namespace = Namespace(p.source.Name)
-	for _, name := range without {
-		if _, ok := p.source.AllServices()[name]; !ok {
-			return fmt.Errorf("there is no service %q%s", name, api.DidYouMean(name, p.source.ServiceNames()))
-		}
-	}
-	p.Seen = map[api.Key]string{config.Key(p.Namespace, inventory): p.vars.stored.seen}
-	p.awaiting = awaitingIn(p.source.AllServices()) // first, so that a service that is not selected changes none that it waits for
-	p.revealLabels()
-	p.proxies = readProxies(p)
-	p.source = p.source.WithServicesDisabled(without...)
-	p.vars.collect(p.source, p.scalars)
-	p.separated = isSeparated(p.source)
-	refuseMissingSecrets(p)
-	copied := p.source.WithServicesDisabled()
-	for _, name := range copied.ServiceNames() {
-		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
-		s.convert()
-	}
-	finishSites(p)
-	refuseDisplacedGuards(p)
-	p.guards = findHostGuards(p)
-	p.httpsRoutes = findHTTPSRoutes(p)
-	p.unknownProxy = findUnknownProxy(p)
-	omitProxyAliases(p)
-	noteSecretHeaders(p)
-	p.joinInitContainers()
-	p.joinGuests()
-	p.overlapOnVolumes()
-	p.describeServices()
-	p.tieAdopted()
-	p.findShownCredentials()
-	p.storeVariants()
-	p.remember()
-	p.settleReferences()
-	p.noteChangedEnvironments()
-	p.generateMissing()
-	p.keepGenerated()
-	for name := range p.source.Jobs {
-		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
-	}
-	for _, key := range p.Keys() {
-		if secret.Is(key) {
-			continue // the peer checks it, once the values have left the spec
-		}
-		fields, problems := kinds.Catalog().Normalize(key.Kind, p.Objects[key])
-		for _, problem := range problems {
-			p.errs = append(p.errs, fmt.Errorf("%s, as %s: %s: %s", p.origins[key], key, problem.Path, problem.Message))
-		}
-		p.Objects[key] = fields
-	}
-	return cmp.Or(p.vars.failed, p.vars.stored.failed, errors.Join(p.errs...))
-}
-
-func (p *conversion) key(kind, name string) api.Key {
-	return api.Key{Kind: kind, Namespace: p.Namespace, Name: nameOf(name)}
-}
-
-// object returns the fields of an object, which it creates if necessary.
-func (p *conversion) object(key api.Key, origin string) api.Fields {
-	if p.Objects[key] == nil {
-		p.Objects[key], p.origins[key] = api.Fields{}, origin
-	} else if p.origins[key] != origin {
-		p.errs = append(p.errs, fmt.Errorf("%s and %s would both become %s; rename one of them", p.origins[key], origin, key))
-	}
-	return p.Objects[key]
-}
-
-// place reports problems with the fields below a path in the files.
-type place struct {
-	of   *conversion
-	path string
-}
-
-func (p place) omit(field, format string, args ...any) {
-	p.of.Omitted = append(p.of.Omitted, p.path+"."+field+": "+fmt.Sprintf(format, args...))
-}
-
-func (p place) refuse(field, format string, args ...any) {
-	p.of.errs = append(p.of.errs, errors.New(p.path+"."+field+": "+fmt.Sprintf(format, args...)))
-}
-
-const unreservedMemory = "a reservation needs a limit; without one, the service may be killed first when its machine runs out of memory"
-
-// reasons explains some of the settings that are omitted.
-var reasons = map[string]string{
-	"mem_reservation":                      unreservedMemory,
-	"deploy.resources.reservations.cpus":   "a reservation needs a limit",
-	"deploy.resources.reservations.memory": unreservedMemory,
-
-	"dns":         "the address would lead elsewhere, so the pod uses the name servers of its machine",
-	"platform":    "each machine runs the image for its own processor",
-	"pull_policy": "a pod keeps its image until `peer update` looks for a newer one",
-}
-
-// isolating lists the settings of a service that may isolate it, and so are never omitted.
-var isolating = []string{"isolation", "network_mode", "runtime", "umask", "userns_mode"}
-
-// withoutIsolation is the remedy for a setting that isolates, and has no counterpart.
-const withoutIsolation = "remove the setting if the service may run without this protection"
-
-// rest omits all settings that remain in v, and refuses those that isolate.
-func (p place) rest(field string, v any) {
-	var plain any
-	raw, err := json.Marshal(v)
-	if err := cmp.Or(err, json.Unmarshal(raw, &plain)); err != nil {
-		p.refuse(field, "%v", err)
-	}
-	if inner, ok := plain.(map[string]any); ok {
-		for name, value := range inner {
-			p.rest(strings.TrimPrefix(field+"."+name, "."), value)
-		}
-	} else if slices.Contains(isolating, field) && strings.HasPrefix(p.path, "services.") {
-		p.refuse(field, "%v has no counterpart here; %s", plain, withoutIsolation)
-	} else if plain != nil && string(raw) != "[]" {
-		p.omit(field, "%s", cmp.Or(reasons[field], "it has no counterpart"))
-	}
-}
-
-// take returns a setting and removes it.
-func take[T any](setting *T) (value T) {
-	value, *setting = *setting, value
-	return value
-}
-
-// accept removes a setting if it has one of the values, and reports whether it had.
-func accept[T comparable](setting *T, values ...T) bool {
-	ok := slices.Contains(values, *setting)
-	if ok {
-		take(setting)
-	}
-	return ok
 }
 
 func unique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

@@ -30,6 +30,15 @@ func (v *variables) lookUp(name string) (string, bool) {
 	return v.recall(name, false)
 }
 
+// lookUpResolved is like lookUp, for the variable of a config or secret. The loader has resolved it if it is set, and knows the
+// variables of included projects.
+func (v *variables) lookUpResolved(name, resolved string) (string, bool) {
+	if resolved != "" {
+		return v.use(name, resolved), true
+	}
+	return v.lookUp(name)
+}
+
 // recall returns the stored value of a variable that is not set, if it still counts. hasDefault says that the files give it a default.
 func (v *variables) recall(name string, hasDefault bool) (string, bool) {
 	from := v.stored.sources[name]
@@ -128,13 +137,4 @@ func (v *variables) reveal(text string) string {
 		}
 		return ref
 	})
-}
-
-// storeMounted stores a variable that a service mounts as a file of the project's secret.
-func (p *conversion) storeMounted(name string) {
-	value, _ := p.vars.lookUp(name)
-	if value == referenceTo(name) {
-		return
-	}
-	p.store(name, p.vars.reveal(value))
 }

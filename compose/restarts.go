@@ -48,12 +48,14 @@ func (p *Project) usersOf(source api.Key) (names []string) {
 	return names
 }
 
-// keepJobs leaves out the reservations of a job that has succeeded without them, unless more has changed. Earlier releases
-// did not convert them, so an unchanged file would run the job again.
+// keepJobs leaves out the reservations and the platform of a job that has succeeded without them, unless more has changed. Earlier
+// releases did not convert them, so an unchanged file would run the job again.
 func (p *Project) keepJobs(ctx context.Context, c Cluster) error {
 	for key, f := range p.Objects {
 		without := f.Clone()
-		maps.DeleteFunc(without, func(path, _ string) bool { return api.Match("spec.containers.*.resources.reserve.*", path) })
+		maps.DeleteFunc(without, func(path, _ string) bool {
+			return path == fieldArchitecture || api.Match("spec.containers.*.resources.reserve.*", path)
+		})
 		if len(without) == len(f) {
 			continue
 		}
@@ -61,6 +63,11 @@ func (p *Project) keepJobs(ctx context.Context, c Cluster) error {
 		old, err := get(ctx, c, key)
 		if err != nil {
 			return err
+		}
+		for path := range old.GetFields() { // it may have had some of them
+			if f.Has(path) {
+				without[path] = f[path]
+			}
 		}
 		limits, _ := get(ctx, c, namespace.Key(key.Namespace)) // an older cluster lacks the kind
 		changes := api.EditsForApply(old.GetFields(), namespace.WithDefaults(limits.GetFields(), without))

@@ -70,7 +70,9 @@ func (s *service) separation() {
 		s.refuseIsolatedNetwork(name, n)
 		n.DriverOpts = maps.Clone(n.DriverOpts)
 		delete(n.DriverOpts, defaultBinding)
-		n.Name, n.External, n.Attachable, n.EnableIPv6, n.Internal = "", false, false, nil, false
+		n.Name, n.External, n.Internal = "", false, false // the names, the links and isInternal use them
+		n.Attachable, n.EnableIPv6 = false, nil           // any pod can join, and has IPv6
+		acceptOn(&n.EnableIPv4)
 		accept(&n.Driver, "bridge", "overlay")
 		place{s.conversion, "networks"}.rest(name, n)
 

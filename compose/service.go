@@ -2,7 +2,6 @@ package compose
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -32,7 +31,50 @@ type service struct {
 	routed []int
 }
 
+// convert runs the stages of a service, and then reports the settings that none has taken.
 func (s *service) convert() {
+	// Is it a job, a deployment, or a guest in the pod of another service?
+	s.chooseWorkload()
+
+	// When does it run, and with which image? An interval in pull_policy counts here, and any other policy with the program.
+	convertUpdate(s)
+	noteUpdaters(s)
+	convertSchedule(s)
+
+	// What runs in the container? The hooks get only the variables that the container lacks.
+	s.program()
+	s.hooks()
+	s.environment()
+
+	// What may it use? A variable may choose its GPUs.
+	s.isolation()
+	s.devices()
+	s.networkMode()
+	s.resources()
+	s.logging()
+
+	// When is it ready, and when does it start and stop?
+	s.health()
+	s.restarts()
+	s.stopping()
+	s.dependencies()
+
+	// How many pods run, and where?
+	s.replicas()
+	convertDataExtensions(s)
+	s.placement()
+
+	// Which files does it see? They decide whether it can leave its machine, unless x-on-loss does.
+	s.mounts()
+	convertOnLoss(s)
+
+	// How is it reached? That depends on its replicas and volumes.
+	s.network()
+
+	s.omitRest()
+}
+
+func (s *service) chooseWorkload() {
 	s.job = s.isJob(s.in)
 	s.guest = s.hostOf(s.in).Name != s.in.Name
 	if s.guest {
@@ -42,35 +84,31 @@ func (s *service) convert() {
 		s.out = s.object(s.workload(s.in), s.path)
 	}
 	s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
-	convertUpdate(s)
-	noteUpdaters(s)
-	convertSchedule(s)
-	s.program()
-	s.hooks()
-	s.environment()
-	s.isolation()
-	s.devices()
-	s.networkMode()
-	s.resources()
-	s.logging()
-	s.health()
-	s.restarts()
-	s.dependencies()
-	s.replicas()
-	convertDataExtensions(s)
-	s.placement()
-	s.mounts()
-	convertOnLoss(s)
-	s.network()
-	// These are for the loader, and for commands of Compose that run on a developer's computer.
-	s.in.Profiles, s.in.LabelFiles, s.in.Develop, s.in.Attach = nil, nil, nil, nil
-	s.rest("", s.in)
+
+	if s.in.Provider != nil {
+		s.refuse("provider", "a plugin of Docker runs this service; leave it out with --without %s", s.in.Name)
+	}
 }
 
-// set sets a field, unless the value is the zero value of its type.
+func (s *service) omitRest() {
+	s.omitStrayExtensions()
+
+	remaining := s.in
+	remaining.Name, remaining.Profiles, remaining.LabelFiles, remaining.EnvFiles = "", nil, nil, nil // the loading has used them
+	s.rest("", remaining)
+}
+
+// set sets a field, unless the value is an empty text, an empty list or false.
 func (s *service) set(path, value string) {
-	if !slices.Contains([]string{`""`, "[]", "false", "0", api.Bytes(0), api.CPU(0)}, value) {
+	if !slices.Contains([]string{api.Str(""), api.List(), api.Bool(false)}, value) {
 		s.out[path] = value
+	}
+}
+
+// setAmount sets a field, unless the amount is 0. For Docker, that means the default.
+func (s *service) setAmount(path string, amount int64, format func(int64) string) {
+	if amount != 0 {
+		s.out[path] = format(amount)
 	}
 }
 
@@ -112,8 +150,9 @@ func (p *conversion) workload(s types.ServiceConfig) api.Key {
 
 func (s *service) program() {
 	in := &s.in
-	image := s.takeImage()
-	s.build(image)
+	image, architecture := s.takeImage(), s.takeArchitecture()
+	s.build(image, architecture)
+	s.set(fieldArchitecture, api.Str(architecture))
 	s.set(app+"image", api.Str(image))
 	s.set(app+"defaults", api.Str(pod.DefaultsDocker))
 	in.Entrypoint, in.Command = s.sealWords("entrypoint", in.Entrypoint), s.sealWords("command", in.Command)
@@ -124,7 +163,7 @@ func (s *service) program() {
 	s.set(app+"command", api.List(take(&in.Entrypoint)...))
 	s.set(app+"args", api.List(take(&in.Command)...))
 	s.set(app+"workdir", api.Str(take(&in.WorkingDir)))
-	s.set(app+"user", api.Str(strings.Trim(take(&in.User), ":")))
+	s.set(app+"user", api.Str(userOf(take(&in.User))))
 	s.set(app+"groups", api.List(take(&in.GroupAdd)...))
 	accept(&in.Runtime, "io.containerd.runc.v2") // the default
 	if runtime := in.Runtime; accept(&in.Runtime, "crun", "kata", "runc", "runsc", "youki") {
@@ -143,154 +182,12 @@ func (s *service) program() {
 	}
 }
 
-// exemptFromAppArmor reports whether the privileges in a service's fields, or its `pid`, spare it the AppArmor profile.
-func exemptFromAppArmor(f api.Fields, pid string) bool {
-	added := f.Strings(app + "security.add")
-	mounts := slices.Contains(added, "SYS_ADMIN") || slices.Contains(added, "ALL")
-	return mounts || f.Bool(app+"security.privileged") || pid == "host"
-}
-
-func (s *service) isolation() {
-	in := &s.in
-	s.set(app+"security.add", strings.ReplaceAll(strings.ToUpper(api.List(take(&in.CapAdd)...)), "CAP_", ""))
-	s.set(app+"security.drop", strings.ReplaceAll(strings.ToUpper(api.List(take(&in.CapDrop)...)), "CAP_", ""))
-	s.set(app+"security.privileged", api.Bool(take(&in.Privileged)))
-	s.set(app+"security.readonly", api.Bool(take(&in.ReadOnly)))
-	for _, option := range take(&in.SecurityOpt) {
-		switch strings.Replace(option, "=", ":", 1) {
-		case "no-new-privileges", "no-new-privileges:true", "label:disable", "apparmor:docker-default", "seccomp:builtin": // the defaults
-		case "no-new-privileges:false":
-			s.set(app+"security.setuid", "true")
-		case "seccomp:unconfined":
-			s.set(app+"security.anySyscall", "true")
-		case "apparmor:unconfined":
-			if !exemptFromAppArmor(s.out, in.Pid) {
-				s.omit("security_opt", "%s has no counterpart; only `privileged`, SYS_ADMIN and `pid: host` turn AppArmor off", option)
-			}
-		case "systempaths:unconfined", "writable-cgroups:true":
-			s.omit("security_opt", "%s has no counterpart", option)
-		default:
-			s.refuse("security_opt", "%s has no counterpart; %s", option, withoutIsolation)
-		}
+// userOf converts USER:GROUP, of which variables may leave a part empty. Docker then takes root, and the user's own group.
+func userOf(text string) string {
+	if strings.HasPrefix(text, ":") {
+		text = "0" + text
 	}
-	accept(&in.Ipc, "private", "shareable") // the service that shares it gets the report
-	if accept(&in.Ipc, "none") {
-		s.tmpfs("/dev/shm", 0, "ro")
-	}
-	accept(&in.Cgroup, "private")
-	accept(&in.UserNSMode, "host")
-	accept(&in.Isolation, "default")
-	var shared []string
-	if accept(&in.NetworkMode, "host") {
-		shared = append(shared, "network")
-		in.Ports, in.Expose = nil, nil // Compose ignores them, too
-		s.out[pod.FieldMachineNames] = "true"
-	}
-	if accept(&in.Pid, "host") {
-		shared = append(shared, "pid")
-	}
-	s.set("spec.host", api.List(shared...))
-	for name, value := range take(&in.Sysctls) {
-		if strings.HasSuffix(name, ".disable_ipv6") && value != "0" {
-			s.refuse("sysctls."+name, "pods reach each other over IPv6; %s", withoutIsolation)
-			continue
-		}
-		s.set(api.Child("spec.sysctls", name), api.Str(value))
-	}
-	for name, l := range take(&in.Ulimits) {
-		s.set(api.Child(app+"ulimits", name), api.Str(fmt.Sprintf("%d:%d", cmp.Or(l.Single, l.Soft), cmp.Or(l.Single, l.Hard))))
-	}
-}
-
-func (s *service) resources() {
-	in, all := &s.in, s.in.Deploy.Resources
-	limits, reserved := cmp.Or(all.Limits, &types.Resource{}), cmp.Or(all.Reservations, &types.Resource{})
-	cpu, memory := cmp.Or(float32(take(&limits.NanoCPUs)), take(&in.CPUS)), cmp.Or(take(&limits.MemoryBytes), take(&in.MemLimit))
-	if cpu == 0 && in.CPUQuota > 0 {
-		cpu = float32(take(&in.CPUQuota)) / float32(cmp.Or(take(&in.CPUPeriod), 100_000))
-	}
-	s.set(app+"resources.cpu", api.CPU(thousandths(cpu)))
-	s.set(app+"resources.memory", api.Bytes(int64(memory)))
-	processes := cmp.Or(take(&limits.Pids), take(&in.PidsLimit))
-	if processes < 0 {
-		processes = 4 << 20 // the kernel's highest limit
-	}
-	s.set(app+"resources.processes", api.Int(processes))
-	if disk := new(types.UnitBytes); disk.DecodeMapstructure(in.StorageOpt["size"]) == nil {
-		s.set(app+"resources.disk", api.Bytes(int64(*disk)))
-		delete(in.StorageOpt, "size")
-	}
-	accept(&in.MemSwapLimit, memory)
-
-	// A reservation without a limit is left out. Docker starts such a service on a full machine, too.
-	const leastCPU, leastMemory = 10, 4 << 20
-	reserve := func(name string, wanted, least, limit int64, format func(int64) string) {
-		if wanted > 0 && max(wanted, least) < limit {
-			s.set(app+"resources.reserve."+name, format(max(wanted, least)))
-		}
-	}
-	if cpu > 0 {
-		reserve("cpu", thousandths(float32(take(&reserved.NanoCPUs))), leastCPU, thousandths(cpu), api.CPU)
-	}
-	if memory > 0 {
-		reserve("memory", int64(cmp.Or(take(&reserved.MemoryBytes), take(&in.MemReservation))), leastMemory, int64(memory), api.Bytes)
-	}
-}
-
-func thousandths(cores float32) int64 { return int64(math.Round(float64(cores) * 1000)) }
-
-func (s *service) logging() {
-	l := s.in.Logging
-	if l != nil && accept(&l.Driver, "none") {
-		s.set(app+"resources.logs", api.Bytes(pod.MinLogs))
-		s.omit("logging.driver", "the last %s of the output are kept", api.FormatBytes(pod.MinLogs))
-	}
-	var size types.UnitBytes
-	if l == nil || !accept(&l.Driver, "", "json-file", "local") || size.DecodeMapstructure(l.Options["max-size"]) != nil {
-		return
-	}
-	files, _ := strconv.ParseInt(l.Options["max-file"], 10, 64)
-	s.set(app+"resources.logs", api.Bytes(max(int64(size)*max(files, 1), pod.MinLogs)))
-	delete(l.Options, "max-size")
-	delete(l.Options, "max-file")
-}
-
-// value returns a setting, or the zero value if it is not set.
-func value[T any](setting *T) T { return *cmp.Or(setting, new(T)) }
-
-func (s *service) health() {
-	const at = app + "probes.readiness."
-	h := take(&s.in.HealthCheck)
-	if h == nil && !s.job {
-		s.set(at+"fromImage", api.Str(pod.ImageCheck))
-	}
-	if h == nil || h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE" {
-		return
-	}
-	p := pod.Probe{Image: pod.ImageCheck}.With(host.Healthcheck{
-		Test: s.sealWords("healthcheck", h.Test), Retries: int64(value(h.Retries)),
-		Interval: time.Duration(value(h.Interval)), Timeout: time.Duration(value(h.Timeout)), StartPeriod: time.Duration(value(h.StartPeriod)),
-	})
-	s.set(at+"exec", api.List(p.Exec...))
-	if len(p.Exec) == 0 {
-		s.set(at+"fromImage", api.Str(pod.ImageCommand))
-	}
-	s.set(at+"period", api.Duration(p.Period)) // the first probes follow sooner anyway, which start_interval asks for
-	s.set(at+"timeout", api.Duration(p.Timeout))
-	s.set(at+"failures", api.Int(p.Failures))
-	if p.StartPeriod > 0 {
-		s.set(at+"startPeriod", api.Duration(p.StartPeriod))
-	}
-
-	var inherited []string
-	for name, unset := range map[string]bool{
-		"period": value(h.Interval) == 0, "timeout": value(h.Timeout) == 0, "failures": value(h.Retries) == 0, "startPeriod": p.StartPeriod == 0,
-	} {
-		if unset {
-			inherited = append(inherited, name)
-		}
-	}
-	s.set(at+"inherit", api.List(unique(inherited)...))
+	return strings.TrimSuffix(text, ":")
 }
 
 func (s *service) restarts() {
@@ -304,9 +201,14 @@ func (s *service) restarts() {
 		}
 	}
 	switch never := policy == types.RestartPolicyNo || policy == "none"; {
+	case !slices.Contains([]string{"", "no", "none", "always", "any", "unless-stopped", "on-failure"}, policy):
+		s.refuse("restart", `%s is not a policy; write "no", always, unless-stopped or on-failure`, policy)
 	case s.job && policy != "" && !never:
 		const most = 10
 		s.set("spec.retries", api.Int(min(cmp.Or(retries, most), most)))
+		if retries > most {
+			s.omit("restart", "a job is repeated at most %d times", most)
+		}
 	case s.job:
 	case never:
 		s.set("spec.restart", api.Str(host.RestartNever))
@@ -318,38 +220,16 @@ func (s *service) restarts() {
 			s.omit("restart", "%s is not a number of restarts, so they have no limit", times)
 		}
 	}
+}
+
+func (s *service) stopping() {
+	in := &s.in
 	if signal := strings.ToUpper(take(&in.StopSignal)); signal != "" {
 		s.set("spec.stop.signal", api.Str("SIG"+strings.TrimPrefix(signal, "SIG")))
 	}
 	if grace := take(&in.StopGracePeriod); grace != nil {
 		s.out["spec.stop.grace"] = api.Duration(time.Duration(*grace))
 	}
-}
-
-func (s *service) dependencies() {
-	var keys, ready []string
-	for name, on := range take(&s.in.DependsOn) {
-		other, ok := s.source.Services[name]
-		if !ok {
-			continue // it is optional, and its profile is off
-		}
-		if s.workload(other) == s.workload(s.in) {
-			continue // see networkMode
-		}
-		if isScheduled(other) {
-			s.refuse("depends_on."+name, "%s runs only at the times of its %s; remove one of the two settings", name, scheduleExtension)
-		}
-		keys = append(keys, s.workload(other).String())
-		if on.Condition != types.ServiceConditionStarted {
-			ready = append(ready, s.workload(other).String())
-		}
-		linked := slices.ContainsFunc(s.in.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") })
-		if on.Restart && !linked { // the loader sets it for links
-			s.omit("depends_on."+name+".restart", "the service keeps running when %s restarts", name)
-		}
-	}
-	s.set("spec.dependsOn", api.List(unique(keys)...))
-	awaitReady(s.out, ready)
 }
 
 func (s *service) replicas() {

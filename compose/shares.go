@@ -23,15 +23,21 @@ type driver struct {
 	options        []string
 }
 
-// driverOf returns the zero value for other drivers.
-func driverOf(v types.VolumeConfig) driver {
-	if v.Driver != "" && v.Driver != "local" {
+// takeDriver takes the local driver and its arguments. It returns the zero value for other drivers.
+func takeDriver(v *types.VolumeConfig) driver {
+	if !accept(&v.Driver, "", "local") {
 		return driver{}
 	}
 
-	d := driver{fsType: v.DriverOpts["type"], device: v.DriverOpts["device"]}
+	v.DriverOpts = maps.Clone(v.DriverOpts)
+	takeOption := func(name string) string {
+		defer delete(v.DriverOpts, name)
+		return v.DriverOpts[name]
+	}
+
+	d := driver{fsType: takeOption("type"), device: takeOption("device")}
 	const comma = "\x00" // two commas stand for one within a value, such as a password
-	for o := range strings.SplitSeq(strings.ReplaceAll(v.DriverOpts["o"], ",,", comma), ",") {
+	for o := range strings.SplitSeq(strings.ReplaceAll(takeOption("o"), ",,", comma), ",") {
 		if o = strings.ReplaceAll(strings.TrimSpace(o), comma, ","); o != "" {
 			d.options = append(d.options, o)
 		}

@@ -197,3 +197,12 @@ func (s *store) value(name string) (string, bool) {
 
 // isAmbiguous reports whether included projects have had several values for a credential.
 func (s *store) isAmbiguous(name string) bool { return slices.Contains(s.names, name+".2") }
+
+// hasGeneratedOther reports whether the secret has a generated value under a name, and that differs from a given one.
+func (s *store) hasGeneratedOther(name, given string) bool {
+	if !s.secret.Has(api.Child(secret.Generate, name)) {
+		return false
+	}
+	stored, isKnown := s.reveal(name)
+	return isKnown && stored != given
+}

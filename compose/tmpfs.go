@@ -58,5 +58,4 @@ func (s *service) mountTmpfsVolume(v types.ServiceVolumeConfig) {
 	}
 
 	s.tmpfs(v.Target, take(&settings.Size), options...)
-	s.rest("volumes.tmpfs", settings)
 }

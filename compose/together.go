@@ -150,6 +150,9 @@ func (p *Project) placeGroup(ctx context.Context, c Store, group, neighbours []*
 	if err != nil {
 		return err
 	}
+	if err := labelProcessors(ctx, c, machines.GetMachines()); err != nil {
+		return err
+	}
 	if err := findHosts(ctx, c, all, machines.GetMachines()); err != nil {
 		return err
 	}

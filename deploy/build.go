@@ -89,7 +89,7 @@ func (s Session) Import(ctx context.Context, id, name string) (string, error) {
 
 func (s Session) build(ctx context.Context, spec compose.Build) (ref string, config *v1.ConfigFile, err error) {
 	architecture, unreachable := s.architecture(ctx)
-	b, err := s.newBuilder(ctx, architecture)
+	b, err := s.newBuilder(ctx, cmp.Or(spec.Architecture, architecture))
 	if err := cmp.Or(unreachable, err); err != nil {
 		return "", nil, err
 	}

@@ -184,6 +184,10 @@ func (b builder) call(ctx context.Context, spec compose.Build, out io.Writer, ar
 	cmd := exec.CommandContext(ctx, b.program, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(spec.Dockerfile), out, b.Log
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, grace
+	for name, value := range spec.Secrets {
+		cmd.Env = append(cmd.Environ(), name+"="+value)
+	}
+
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("`%s %s` failed for %s, so nothing was deployed: %w", b.program, args[0], spec.Image, err)
 	}

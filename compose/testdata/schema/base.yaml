@@ -1,0 +1,1 @@
+services: {base: {image: base, user: other}}
