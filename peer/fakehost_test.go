@@ -138,3 +138,8 @@ func (c containers) Remove(_ context.Context, id string) error {
 	delete(c.h.pods, id)
 	return nil
 }
+
+// KeepRecords succeeds, since the jitter of a failing step's retries would decide which steps run after an edit.
+func (*fakeHost) KeepRecords(context.Context, host.Records) (host.KeptRecords, error) {
+	return host.KeptRecords{}, nil
+}
