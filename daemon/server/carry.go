@@ -25,10 +25,14 @@ func relay[In, Out any](client *connect.BidiStream[In, Out], other *connect.Bidi
 		return err
 	}
 	go func() {
-		defer other.CloseRequest()
 		for {
 			in, err := client.Receive()
+			if err != nil && !errors.Is(err, io.EOF) {
+				other.CloseResponse() // it breaks the other call too, which must not see a proper end
+				return
+			}
 			if err != nil || other.Send(in) != nil {
+				other.CloseRequest()
 				return
 			}
 		}

@@ -54,7 +54,13 @@ func (s *Server) execAt(
 		resize <- oci.TerminalSize{Width: uint16(size.GetWidth()), Height: uint16(size.GetHeight())}
 	}
 	signals := make(chan string, 1) // one may arrive before the command has started; further ones are dropped until then
-	go receiveInput(stream, feed, resize, signals)
+	ctx, kill := context.WithCancel(ctx)
+	defer kill()
+	go func() {
+		if receiveInput(stream.Receive, feed, resize, signals) != nil {
+			kill()
+		}
+	}()
 	out := &execWriter{stream: stream}
 	code, err := s.cfg.Runtime.Exec(ctx, p.PodID, p.Container, oci.ExecSpec{
 		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize, Signals: signals,
@@ -73,15 +79,18 @@ func (s *Server) execAt(
 	return out.send(&apiv1.ExecOutput{Exited: true, ExitCode: code})
 }
 
-// receiveInput feeds a command until the call ends. Signals may follow the end of the input.
+// receiveInput feeds a command until the call ends. Signals may follow the end of the input. If the call breaks, it returns the error
+// and leaves feed open, or the command would take a part of its input for the whole.
 func receiveInput(
-	stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput], feed *io.PipeWriter, resize chan oci.TerminalSize, signals chan<- string,
-) {
-	defer feed.Close()
+	receive func() (*apiv1.ExecInput, error), feed *io.PipeWriter, resize chan oci.TerminalSize, signals chan<- string,
+) error {
 	for {
-		in, err := stream.Receive()
+		in, err := receive()
+		if errors.Is(err, io.EOF) {
+			return feed.Close()
+		}
 		if err != nil {
-			return
+			return err
 		}
 
 		if in.GetCloseStdin() {
