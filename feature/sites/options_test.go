@@ -95,6 +95,16 @@ func (f front) expect(w *httptest.ResponseRecorder, status int, texts ...string)
 	}
 }
 
+func TestAnUnknownVisitorPassesNoClosedPath(t *testing.T) {
+	s := named("a", nil, to("/", "web"), with("/closed", routing.Options{Allow: ranges("::/128")}))
+	s.TrustedProxies = ranges("192.0.2.0/24")
+	f := newFront(t, s)
+
+	for _, visitor := range []string{"unknown", "::", "[::]:5", "_hidden"} {
+		f.expect(f.send("GET a/closed", "X-Forwarded-For: "+visitor), 403)
+	}
+}
+
 func TestTrustedProxiesNameTheVisitor(t *testing.T) {
 	s := named("a", nil, to("/", "web"), with("/office", routing.Options{Allow: ranges("10.0.0.0/8", "192.0.2.0/24")}))
 	s.TLS.Secret, s.TrustedProxies = "shop", ranges("192.0.2.0/24")

@@ -126,9 +126,10 @@ type Forward struct {
 // Ranges is a set of addresses.
 type Ranges []netip.Prefix
 
-// Contains reports whether an address is in one of the ranges.
+// Contains reports whether an address is in one of the ranges. The address :: stands for an unknown visitor, and the range ::/128 for
+// nobody, so they don't match.
 func (rs Ranges) Contains(a netip.Addr) bool {
-	return slices.ContainsFunc(rs, func(p netip.Prefix) bool { return p.Contains(a) })
+	return slices.ContainsFunc(rs, func(p netip.Prefix) bool { return p.Contains(a) && !(a.IsUnspecified() && p.IsSingleIP()) })
 }
 
 // ParseRanges parses each text with [ParseRange]. An invalid one matches no address.
