@@ -161,7 +161,7 @@ func (g hostGuard) perHost(sites map[api.Key]api.Fields) (guards []hostGuard) {
 // siteIn returns the public site that names the guard's host, or the zero key.
 func (g hostGuard) siteIn(sites map[api.Key]api.Fields) api.Key {
 	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
-		if slices.Contains(sites[key].Strings("spec.hosts"), g.host) && !site.IsInternal(sites[key]) {
+		if namesHost(sites[key], g.host) && !site.IsInternal(sites[key]) {
 			return key
 		}
 	}

@@ -65,6 +65,26 @@ func TestNoSiteServesThePathsThatAnotherProjectGuards(t *testing.T) {
 	}
 }
 
+func TestAGuardCoversBothSpellingsOfAnInternationalHost(t *testing.T) {
+	spellings := []string{"bücher.test", "xn--bcher-kva.test"}
+	for _, first := range spellings {
+		for _, second := range spellings {
+			open := strings.ReplaceAll(caddyRoute, "a.test", first)
+			guard := `caddy: ` + second + `, caddy.basic_auth: "/admin/*", caddy.basic_auth.ada: hash`
+
+			for _, order := range [][]string{{open, guard}, {guard, open}, {open, strings.ReplaceAll(caddyRoute, "a.test", second)}} {
+				h := homelab{objects: map[api.Key]api.Fields{}}
+				if _, err := h.applyLabels(t, "wiki", order[0]); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := h.applyLabels(t, "adm", order[1]); err == nil {
+					t.Errorf("%s is accepted beside %s", order[1], order[0])
+				}
+			}
+		}
+	}
+}
+
 func TestARouteThatAnotherProjectKeepsFromItsHostFailsTheApply(t *testing.T) {
 	for name, c := range map[string]struct{ first, second string }{
 		"the same host":         {ruleLabel, ruleLabel},

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/site"
 )
@@ -55,7 +56,7 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 			clear(sites)
 		}
 		for other, f := range written {
-			if !isLive || slices.Contains(f.Strings("spec.hosts"), s.host) {
+			if !isLive || namesHost(f, s.host) {
 				sites[other] = f
 			}
 		}
@@ -95,7 +96,7 @@ func (p *Project) rivalOf(ctx context.Context, c Cluster, s servedHost, sites ma
 
 	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
 		f := sites[key]
-		if slices.Contains(f.Strings("spec.hosts"), s.host) && !site.IsInternal(f) {
+		if namesHost(f, s.host) && !site.IsInternal(f) {
 			return key, nil
 		}
 		if site.IsInternal(f) || key.Namespace != p.Namespace || !p.isCaughtBy(s, f) {
@@ -110,10 +111,15 @@ func (p *Project) rivalOf(ctx context.Context, c Cluster, s servedHost, sites ma
 	return api.Key{}, nil
 }
 
+// namesHost reports whether a site has a host, in any spelling.
+func namesHost(f api.Fields, host string) bool {
+	return slices.Contains(f.Strings("spec.hosts"), hostname.Canonical(host))
+}
+
 // isCaughtBy reports whether a site of the project gets the host's requests without naming it, and leads to each service that the labels
 // lead to. An open site doesn't count beside labels with a guard.
 func (p *Project) isCaughtBy(s servedHost, f api.Fields) bool {
-	_, domain, _ := strings.Cut(s.host, ".")
+	_, domain, _ := strings.Cut(hostname.Canonical(s.host), ".")
 	hosts, own := f.Strings("spec.hosts"), p.Objects[siteKey(p.Namespace, s.host)]
 	if (len(hosts) > 0 && !slices.Contains(hosts, "*."+domain)) || (hasAnyGuard(own) && !hasAnyGuard(f)) {
 		return false

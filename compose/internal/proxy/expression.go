@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/internal/lazy"
 )
 
@@ -174,7 +175,7 @@ func matchesHost(name string, args []string, host string) truth {
 	if slices.ContainsFunc(args, func(named string) bool { return covers(named, host) || covers(host, named) }) {
 		return maybe
 	}
-	return truthOf(slices.ContainsFunc(args, func(named string) bool { return strings.EqualFold(named, host) }))
+	return truthOf(slices.ContainsFunc(args, func(named string) bool { return hostname.Canonical(named) == hostname.Canonical(host) }))
 }
 
 // placeholder matches the part of a pattern of Traefik 2 from its first named placeholder to its last.
@@ -188,8 +189,8 @@ func mayAccept(pattern, host string) bool {
 
 // covers reports whether a pattern is a wildcard that includes a host.
 func covers(pattern, host string) bool {
-	domain, isWildcard := strings.CutPrefix(strings.ToLower(pattern), "*")
-	return isWildcard && strings.HasSuffix(strings.ToLower(host), domain)
+	domain, isWildcard := strings.CutPrefix(hostname.Canonical(pattern), "*")
+	return isWildcard && strings.HasSuffix(hostname.Canonical(host), domain)
 }
 
 // meets reports whether a container's labels surely meet a provider's constraints.
