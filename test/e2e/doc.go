@@ -1,4 +1,4 @@
-// Package e2e tests on real machines what the guides promise. A test runs in a lab: peers in network
+// Package e2e tests the guides' promises on real machines. A test runs in a lab: peers in network
 // namespaces of their own, which run real containers. The tests use the program as people do, and check the kernel
 // where a promise is about processes, addresses or namespaces. Most start a new lab with need. Those that stay within one
 // project call share, and run side by side in a common lab.

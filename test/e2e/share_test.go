@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -104,10 +105,14 @@ func (c *cluster) key(t testing.TB, s string) api.Key {
 	return key
 }
 
-// withoutProject shortens the names of the test's objects in a text from KIND/PROJECT/NAME to KIND/NAME.
+// withoutProject shortens the names of the test's objects in a text from KIND/PROJECT/NAME to KIND/NAME. A hint that lacks the
+// project would lead to the default namespace, and gets that name.
 func (c *cluster) withoutProject(text string) string {
 	if c.namespace == "" {
 		return text
 	}
+	text = hintWithoutProject.ReplaceAllString(text, "${1}"+api.DefaultNamespace+"/${2}")
 	return strings.ReplaceAll(text, c.namespace+"/", "")
 }
+
+var hintWithoutProject = regexp.MustCompile("(peer \\w+ (?:pod|deployment|job)/)([a-z0-9-]+[`\\s])")

@@ -47,7 +47,7 @@ func (c *cluster) starts(t *testing.T, pod, line string) int {
 // events returns the recorded results of a pod's steps.
 func (c *cluster) events(t *testing.T, pod string) (list []string) {
 	t.Helper()
-	key := keyOf(t, pod)
+	key := c.key(t, pod)
 	request := &apiv1.EventsRequest{Key: &apiv1.Key{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}}
 	stream, err := c.lab.Client(1).Events(t.Context(), request)
 	check(t, err)

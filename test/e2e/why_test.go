@@ -157,8 +157,8 @@ func (c *cluster) prove(t *testing.T, w cause) {
 func (c *cluster) awaitSentence(t *testing.T, n int, key string, pattern *regexp.Regexp) {
 	peer, deadline := c.lab.Client(n), time.Now().Add(patience-time.Second)
 	until(t, "the true cause", func() bool {
-		why, err := peer.Why(t.Context(), &apiv1.WhyRequest{Key: client.KeyTo(keyOf(t, key))})
-		said := why.GetVerdict() + ": " + why.GetSentence() + "\n"
+		why, err := peer.Why(t.Context(), &apiv1.WhyRequest{Key: client.KeyTo(c.key(t, key))})
+		said := c.withoutProject(why.GetVerdict() + ": " + why.GetSentence() + "\n")
 		if time.Now().After(deadline) {
 			t.Fatalf("why %s at m%d does not match\n%s\nbut says %s%v", key, n, pattern, said, err)
 		}
