@@ -133,7 +133,7 @@ func buildDockerfile(ctx context.Context, c *command.Parts, d deploy.Session, di
 	return d.Dockerfile(ctx, dir, name)
 }
 
-// planDeploy prints what a rollout of some edits would change.
+// planDeploy prints the plan for a rollout of some edits.
 func planDeploy(ctx context.Context, c *command.Parts, d deploy.Session, edits []*apiv1.Edit) error {
 	request, err := d.Planned(ctx, edits)
 	if err != nil {

@@ -34,7 +34,7 @@ func NewRunFiles(c *command.Parts) *RunFiles {
 	return &RunFiles{parts: c, session: deploy.Session{Timeout: defaultTimeout, FailOnMissingImage: true, MovesNoTag: true}}
 }
 
-// AddFlags adds the flags that choose the files, and say what is started and built.
+// AddFlags adds the flags that choose the files, the dependencies to start, and the builds.
 func (r *RunFiles) AddFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&r.from.files, "filename", "f", nil, "a Compose file; may be repeated")
@@ -69,7 +69,7 @@ func (r *RunFiles) Find(cmd *cobra.Command) (bool, error) {
 	return false, r.from.refuseComposeFlags()
 }
 
-// Prepare builds and starts what a service needs, and calls run with a copy of start that describes the service. It prints nothing to
+// Prepare builds a service, starts its dependencies, and calls run with a copy of start that describes the service. It prints nothing to
 // the standard output, which belongs to the command.
 func (r *RunFiles) Prepare(cmd *cobra.Command, service string, start *apiv1.ExecStart, run func(*apiv1.ExecStart) error) error {
 	ctx, c := cmd.Context(), r.parts
