@@ -20,7 +20,7 @@ const web = `services:
 `;
 const db = `  db:
     image: localhost/hello:1
-    platform: linux/amd64
+    cpu_shares: 512
     volumes: [./data:/data]
 `;
 
@@ -38,7 +38,7 @@ test("a Compose file with its .env becomes a served page", async (t) => {
   await page.getByText("Options:").click();
   await auditLooks(page, "new compose");
   await plan("Create deployment/shop/web");
-  await sees("services.db.platform", dialog);
+  await sees("services.db.cpu_shares", dialog);
   assert.ok(!(await dialog.textContent()).includes(password));
   await auditLooks(page, "plan of a project");
   await agree();
