@@ -17,6 +17,7 @@ import (
 var waitCalls = []uint64{
 	unix.SYS_WAIT4, unix.SYS_WAITID, unix.SYS_READ, unix.SYS_CLOSE,
 	unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_RT_SIGSUSPEND,
+	unix.SYS_RT_SIGRETURN, // the handler of SIGCHLD may have begun before the process stopped
 }
 
 // collectAndKill lets a stopped process collect its dead children, and kills it. If it waits for something else, collectAndKill blocks
