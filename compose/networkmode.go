@@ -196,13 +196,23 @@ func (p *conversion) joinPod(guest types.ServiceConfig, owner string, shared api
 	}
 }
 
+// serviceContainers returns the containers of a pod that run services, as opposed to their pre_start hooks.
+func serviceContainers(f api.Fields) (names []string) {
+	for _, name := range f.Keys("spec.containers") {
+		if f.String(api.Child("spec.containers", name)+".role") != host.RoleInit {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // SharedPod returns the deployment and the container of a service that shares its pod with others. The key is that of the
 // deployment which the service would have alone. For any other key, container is "".
 func SharedPod(ctx context.Context, c Cluster, key api.Key) (deployment api.Key, container string) {
 	all, _ := c.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace}) // the caller's next request fails, too
 	for _, o := range all.GetObjects() {
 		f, name := api.Fields(o.GetFields()), o.GetKey().GetName()
-		containers := f.Keys("spec.containers")
+		containers := serviceContainers(f)
 		shared := f.Has("spec.labels."+serviceLabel) && f.Has(app+"image") && len(containers) > 1
 
 		switch {

@@ -85,7 +85,7 @@ func runsInPod(hook, owner settings) bool {
 func sharePod(at place, hook, owner settings) {
 	for _, name := range podSettings {
 		if !reflect.DeepEqual(hook[name], owner[name]) {
-			at.omit("pre_start."+name, "the hook runs in the pod of its service, and has the setting of that")
+			at.omit("pre_start."+name, "the hook runs in the pod of its service, and uses the service's setting")
 		}
 		delete(hook, name)
 		if owner[name] != nil {

@@ -120,7 +120,8 @@ func (p *conversion) isJob(s types.ServiceConfig) bool {
 }
 
 func (p *conversion) isServer(s types.ServiceConfig) bool {
-	return len(s.Ports)+len(s.Expose) > 0 || s.HealthCheck != nil || p.awaited(s, types.ServiceConditionStarted) || p.awaited(s, types.ServiceConditionHealthy)
+	hasClients := len(s.Ports)+len(s.Expose) > 0 || s.Extensions[siteExtension] != nil
+	return hasClients || s.HealthCheck != nil || p.awaited(s, types.ServiceConditionStarted) || p.awaited(s, types.ServiceConditionHealthy)
 }
 
 // awaiting is a condition of a service that another one waits for.
@@ -222,10 +223,15 @@ func (s *service) restarts() {
 	}
 }
 
+// signalNames has the usual signals by their numbers in Linux, which may not be this computer's system.
+var signalNames = map[string]string{
+	"1": "HUP", "2": "INT", "3": "QUIT", "6": "ABRT", "9": "KILL", "10": "USR1", "12": "USR2", "14": "ALRM", "15": "TERM", "28": "WINCH",
+}
+
 func (s *service) stopping() {
 	in := &s.in
 	if signal := strings.ToUpper(take(&in.StopSignal)); signal != "" {
-		s.set("spec.stop.signal", api.Str("SIG"+strings.TrimPrefix(signal, "SIG")))
+		s.set("spec.stop.signal", api.Str("SIG"+cmp.Or(signalNames[signal], strings.TrimPrefix(signal, "SIG"))))
 	}
 	if grace := take(&in.StopGracePeriod); grace != nil {
 		s.out["spec.stop.grace"] = api.Duration(time.Duration(*grace))

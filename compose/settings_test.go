@@ -162,3 +162,21 @@ func TestPlatformChoosesMachinesUnlessNoneWouldRunTheService(t *testing.T) {
 		}
 	}
 }
+
+func TestStopSignalMayBeANumber(t *testing.T) {
+	converts(t, `a: {image: a, stop_signal: "3"}`, map[string]string{"Deployment/a spec.stop.signal": `"SIGQUIT"`})
+}
+
+func TestAnInitHookIsNoGuest(t *testing.T) {
+	p := converts(t, `a: {image: a, pre_start: [{command: [prepare], per_replica: true}]}`, nil)
+	if _, isWorker := p.workers[deploymentA]; !isWorker {
+		t.Error("the service is no worker, and may run twice")
+	}
+	if _, container := SharedPod(t.Context(), listing(p.Objects), deploymentA); container != "" {
+		t.Errorf("the service's name means only the container %s", container)
+	}
+}
+
+func TestAServiceWithASiteIsNoJob(t *testing.T) {
+	converts(t, `a: {image: a, restart: "no", x-site: a.test}`, map[string]string{"Deployment/a spec.restart": `"never"`})
+}

@@ -62,7 +62,7 @@ func findWorkers(p *conversion) map[api.Key]worker {
 // isWorker reports whether a converted service is a worker.
 func (p *conversion) isWorker(s types.ServiceConfig) bool {
 	f := p.Objects[p.workload(s)]
-	isAlone := !p.isJob(s) && len(f.Keys("spec.containers")) == 1
+	isAlone := !p.isJob(s) && len(serviceContainers(f)) == 1
 	isSingle := s.GetScale() == 1 && !f.Bool("spec.perMachine") && f.Int("spec.surge") == 0
 	hasPorts := len(s.Ports)+len(s.Expose) > 0 || len(pod.Ports(f)) > 0 || f.Has(pod.FieldSleep)
 	hasDependents := p.awaited(s, types.ServiceConditionStarted) || p.awaited(s, types.ServiceConditionHealthy)

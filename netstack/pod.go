@@ -111,8 +111,6 @@ func insideSysctls() []Sysctl {
 		{"net/ipv6/conf/" + PodLink + "/disable_ipv6", "0"},
 		{"net/ipv6/conf/" + PodLink + "/accept_dad", "0"},
 		{"net/ipv6/conf/" + PodLink + "/accept_ra", "0"},
-		{"net/ipv4/ping_group_range", "0\t2147483647"},
-		{"net/ipv4/ip_unprivileged_port_start", "0"},
 	}
 }
 

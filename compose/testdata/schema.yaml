@@ -115,7 +115,7 @@ values:
   runtime: [runc, crun]
   security_opt.[]: ["no-new-privileges:false", "seccomp:unconfined", "apparmor:strict"]
   stop_grace_period: [3s, 5s]
-  stop_signal: [SIGINT, HUP]
+  stop_signal: [SIGINT, HUP, "15"]
   interval: [3s, 5s]
   timeout: [3s, 5s]
   start_period: [3s, 5s]

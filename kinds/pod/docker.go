@@ -18,6 +18,7 @@ var dockerFields = []api.Field{
 	{Path: fieldDefaults, Type: api.TypeString, Enum: []string{DefaultsDocker},
 		Doc: "With docker, the container gets Docker's defaults. Its soft limit of open files is the hard one, up to 1048576. " +
 			"A new volume has the mode and owner of the image's directory, or else 0755 and root. " +
+			"A user that is given with a group gets no others from the image. " +
 			"The file /.dockerenv exists, and /etc/hosts also has the first label of the host name."},
 	{Path: FieldDisposable, Type: api.TypeBool, Computed: "false", Since: level.Retention,
 		Doc: "Whether the pod may go on without the files in the VOLUMEs of its images when its machine is lost, as one of several " +

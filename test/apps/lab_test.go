@@ -4,6 +4,7 @@ package apps
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,7 +17,7 @@ import (
 )
 
 // program is the peer that `make apps` has built.
-const program = "../../bin/peer"
+var program = flag.String("peer", "../../bin/peer", "the program to test")
 
 const (
 	labName = "apps"
@@ -65,7 +66,7 @@ func newLab(t *testing.T, images ...string) lab {
 func (l lab) try(args ...string) (out string, ok bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.t.Context()), patience+time.Minute)
 	defer cancel()
-	raw, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
+	raw, err := exec.CommandContext(ctx, *program, args...).CombinedOutput()
 	return string(raw), err == nil
 }
 

@@ -37,7 +37,7 @@ func TestTakeoverOfWordPress(t *testing.T) {
 
 	ended := make(chan error, 1) // its length shows the end
 	go func() {
-		out, err := d.Command(program, "--lab", labName+"/1", "deploy", "--from-docker", "--project", "blog", "-f", file).CombinedOutput()
+		out, err := d.Command(*program, "--lab", labName+"/1", "deploy", "--from-docker", "--project", "blog", "-f", file).CombinedOutput()
 		fmt.Printf("%s", out)
 		ended <- err
 	}()

@@ -3,26 +3,15 @@
 package e2e
 
 import (
-	"archive/tar"
-	"bytes"
 	"fmt"
-	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/name"
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
-
-	"starling.dev/starling/feature/containers/testimage"
 	"starling.dev/starling/test/dockertest"
 )
 
@@ -57,9 +46,8 @@ func thisMachine() string {
 // A container sees the same under Docker and under Starling, except for the differences in the guide's table.
 func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	c := need(t)
-	witness := filepath.Join(t.TempDir(), "witness")
-	check(t, testimage.Compile(t.Context(), "../..", "./test/e2e/testdata/witness", witness))
-	d, image, file, listed := dockertest.Start(t), witnessImage(t, witness), oracleProject(t), listedDifferences(t)
+	witness, image := dockertest.Witness(t)
+	d, file, listed := dockertest.Start(t), oracleProject(t), dockertest.ListedDifferences(t)
 
 	c.remove(t, "secret/oracle/token")
 	for _, mounted := range []string{"tree-zip", "written-zip", "many-zip", "key", "store"} {
@@ -102,22 +90,20 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 		theirs := d.InNetwork(t, published...)
 		ours := c.program(t, "", append([]string{"lab", "exec", "--name", labName, "1", "--"}, published...)...)
 
-		unexpected = compareFacts(theirs, ours.out, listed)
+		unexpected = listed.Compare(theirs, ours.out)
 		for _, q := range questions {
 			unexpected = append(unexpected, q.differences(t, c, d, listed)...)
 		}
 		return len(unexpected) == 0
 	})
 
-	for _, row := range listed {
-		if !row.seen {
-			t.Errorf("the guide lists %s as a difference, but there is none", row.fact)
-		}
+	for _, fact := range listed.Refuted() {
+		t.Errorf("the guide lists %s as a difference, but there is none", fact)
 	}
 }
 
 // differences asks both containers, and returns the differences that are not listed.
-func (q question) differences(t *testing.T, c *cluster, d dockertest.Daemon, listed []*difference) (lines []string) {
+func (q question) differences(t *testing.T, c *cluster, d dockertest.Daemon, listed *dockertest.Differences) (lines []string) {
 	report := append([]string{"/bin/witness", "report"}, q.dial...)
 	ours := c.ask(t, 1, "", slices.Concat([]string{"exec"}, q.flags, []string{"oracle/" + q.service, "--"}, report)...)
 	if ours.code != 0 {
@@ -125,98 +111,10 @@ func (q question) differences(t *testing.T, c *cluster, d dockertest.Daemon, lis
 	}
 
 	theirs := d.Must(t, "docker", slices.Concat([]string{"exec"}, q.flags, []string{"oracle_" + q.service + "_1"}, report)...)
-	for _, line := range compareFacts(theirs, ours.out, listed) {
+	for _, line := range listed.Compare(theirs, ours.out) {
 		lines = append(lines, q.service+": "+line)
 	}
 	return lines
-}
-
-// difference is a row of the guide's table. A value that the table gives in words is empty, and matches any.
-type difference struct {
-	fact             string // a pattern
-	docker, starling string
-	seen             bool
-}
-
-func listedDifferences(t *testing.T) (rows []*difference) {
-	guide, err := os.ReadFile("../../docs/guide/docker.md")
-	check(t, err)
-	_, section, _ := strings.Cut(string(guide), "\n## What differs from Docker\n")
-
-	const cell = " (?:`([^`|]*)`|[^|]*) \\|"
-	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|"+cell+cell).FindAllStringSubmatch(section, -1) {
-		rows = append(rows, &difference{fact: m[1], docker: m[2], starling: m[3]})
-	}
-	return rows
-}
-
-// compareFacts returns the differences between two reports that no row explains, and marks the rows that explain one.
-func compareFacts(inDocker, inStarling string, listed []*difference) (unexpected []string) {
-	facts := map[string][2]string{}
-	for side, report := range []string{inDocker, inStarling} {
-		for line := range strings.Lines(report) {
-			fact, value, _ := strings.Cut(line, "\t")
-			values := facts[fact]
-			values[side] = value // with its line break, so that an empty value differs from a missing one
-			facts[fact] = values
-		}
-	}
-
-	for _, fact := range slices.Sorted(maps.Keys(facts)) {
-		values := facts[fact]
-		if values[0] == values[1] {
-			continue
-		}
-
-		at := slices.IndexFunc(listed, func(row *difference) bool { return row.explains(fact, values[0], values[1]) })
-		if at < 0 {
-			unexpected = append(unexpected, fmt.Sprintf("%s: %q in Docker, but %q here", fact, values[0], values[1]))
-		} else {
-			listed[at].seen = true
-		}
-	}
-	return unexpected
-}
-
-func (d difference) explains(fact, docker, starling string) bool {
-	fits := func(listed, seen string) bool { return listed == "" || listed+"\n" == seen }
-	end, anywhere := strings.CutPrefix(d.fact, "file …")
-	named := d.fact == fact || (anywhere && strings.HasPrefix(fact, "file ") && strings.HasSuffix(fact, end))
-	return named && fits(d.docker, docker) && fits(d.starling, starling)
-}
-
-// witnessImage returns the archive of an image that has a VOLUME, directories of two owners, and variables but no PATH.
-func witnessImage(t *testing.T, witness string) string {
-	dir := t.TempDir()
-	image, err := testimage.Image(testimage.Options{Binary: witness})
-	check(t, err)
-
-	var packed bytes.Buffer
-	w := tar.NewWriter(&packed)
-	for _, h := range []tar.Header{
-		{Name: "seen/", Mode: 0o755},
-		{Name: "seen/state/", Mode: 0o770, Gid: 1000},
-		{Name: "seen/of-root/", Mode: 0o750},
-		{Name: "seen/of-root/file", Mode: 0o640},
-		{Name: "seen/of-user/", Mode: 0o700, Uid: 999, Gid: 998},
-		{Name: "seen/of-user/link", Typeflag: tar.TypeSymlink, Linkname: "/etc/passwd", Uid: 999},
-	} {
-		check(t, w.WriteHeader(&h))
-	}
-	check(t, w.Close())
-
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed.Bytes())), nil })
-	check(t, err)
-	image, err = mutate.AppendLayers(image, layer)
-	check(t, err)
-	image, err = mutate.Config(image, v1.Config{
-		Entrypoint: []string{"witness", "wrap"}, Cmd: []string{"witness", "serve"}, StopSignal: "SIGUSR2",
-		Env: []string{"FROM_IMAGE=image", "PORT=8080"}, Volumes: map[string]struct{}{"/seen/state": {}},
-	})
-	check(t, err)
-
-	check(t, tarball.WriteToFile(dir+"/image.tar", name.MustParseReference("localhost/witness:1"), image))
-	return dir + "/image.tar"
 }
 
 // oracleProject writes a Compose file and the files that it mounts, whose modes and owners git would not keep.

@@ -80,7 +80,8 @@ func execIn(inside context.Context, r *Runtime, task containerd.Task, id, contai
 		return 0, r.execFailure(container, e, err)
 	}
 	if e.User != "" {
-		if spec.Process.User, err = rootfs.LookupUser(task.Pid(), e.User); err != nil {
+		groups := strings.Fields(spec.Annotations[groupsAnnotation])
+		if spec.Process.User, err = rootfs.LookupUser(task.Pid(), e.User, groups); err != nil {
 			return 0, r.execFailure(container, e, err)
 		}
 	}

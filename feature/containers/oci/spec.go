@@ -52,6 +52,9 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if spec.EnvFile != "" {
 		options = append(options, withEnvFile(spec.EnvFile))
 	}
+	if groups := spec.Isolation.Groups; len(groups) > 0 {
+		options = append(options, oci.WithAnnotations(map[string]string{groupsAnnotation: strings.Join(groups, " ")}))
+	}
 	if rec.Shim != "" {
 		options = append(options, withShimGroup(rec.Shim))
 	}
@@ -157,6 +160,9 @@ func environment(pod host.PodSandbox, spec host.ContainerSpec) []string {
 	}
 	return env
 }
+
+// groupsAnnotation lists a container's further groups, for commands that run as another user.
+const groupsAnnotation = "starling.dev/groups"
 
 // envFileAnnotation names the file with a container's further variables.
 const envFileAnnotation = "starling.dev/env"

@@ -45,7 +45,7 @@ func WithUser(image containerd.Image, spec host.ContainerSpec) oci.SpecOpts {
 
 // prepare looks up a user in the image's files below dir, and fills the container's new volumes from them.
 func prepare(dir, name string, spec host.ContainerSpec) (specs.User, error) {
-	u, err := identityIn(dir, name, spec.Isolation.Groups)
+	u, err := identityIn(dir, name, spec.Isolation)
 	if errors.Is(err, errUnlisted) {
 		return u, fmt.Errorf("image %s does not list the container's user or group in /etc/passwd and /etc/group (%w); "+
 			"write numbers, such as user: \"1000:1000\"", spec.Image, err)
@@ -71,7 +71,7 @@ func configure(p *specs.Process, image ocispec.ImageConfig, args []string) {
 }
 
 // identityIn is [accounts.resolve] with the lists below a directory.
-func identityIn(dir, text string, further []string) (specs.User, error) {
+func identityIn(dir, text string, i host.Isolation) (specs.User, error) {
 	top, err := os.OpenFile(dir, unix.O_PATH|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return specs.User{}, err
@@ -82,5 +82,5 @@ func identityIn(dir, text string, further []string) (specs.User, error) {
 	if err != nil {
 		return specs.User{}, err
 	}
-	return listed.resolve(text, further)
+	return listed.resolve(text, i.Groups, i.DockerDefaults)
 }

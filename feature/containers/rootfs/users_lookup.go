@@ -1,50 +1,29 @@
 package rootfs
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 
-	"github.com/moby/sys/user"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
-	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/feature/containers/tree"
+	"starling.dev/starling/kinds/host"
 )
 
 // maxList is the number of bytes that are read of a list of users or groups.
 const maxList = 16 << 20
 
-// LookupUser resolves USER or USER:GROUP, by name or number, in the files of a running container with the first process pid.
-func LookupUser(pid uint32, name string) (specs.User, error) {
-	top, err := os.OpenFile(fmt.Sprintf("/proc/%d/root", pid), unix.O_PATH|unix.O_DIRECTORY, 0)
-	if err != nil {
-		return specs.User{}, err
+// LookupUser resolves USER or USER:GROUP, by name or number, in the files of a running container with the first process pid. As in
+// Docker, the user also gets the container's further groups.
+func LookupUser(pid uint32, name string, further []string) (specs.User, error) {
+	u, err := identityIn(fmt.Sprintf("/proc/%d/root", pid), name, host.Isolation{Groups: further, DockerDefaults: true})
+	if errors.Is(err, errUnlisted) {
+		return u, fmt.Errorf("the container does not list the user or group (%w); write numbers, such as 1000:1000", err)
 	}
-	defer top.Close()
-
-	passwd, err := readList(top, "/etc/passwd")
-	if err != nil {
-		return specs.User{}, err
-	}
-	group, err := readList(top, "/etc/group")
-	if err != nil {
-		return specs.User{}, err
-	}
-
-	found, err := user.GetExecUser(name, nil, bytes.NewReader(passwd), bytes.NewReader(group))
-	if err != nil {
-		return specs.User{}, fmt.Errorf("%w; write numbers, such as 1000:1000", err)
-	}
-
-	u := specs.User{UID: uint32(found.Uid), GID: uint32(found.Gid), AdditionalGids: []uint32{uint32(found.Gid)}}
-	for _, gid := range found.Sgids {
-		u.AdditionalGids = append(u.AdditionalGids, uint32(gid))
-	}
-	return u, nil
+	return u, err
 }
 
 // readList returns nil if the file is missing. It opens only a regular file, for the reasons that [WithUser] gives.

@@ -50,8 +50,8 @@ func readAccounts(top *os.File) (a accounts, err error) {
 }
 
 // resolve returns the identity for USER or USER:GROUP, by name or number, with further groups. "" means root. The user
-// keeps the groups that list it as a member, even if a group is given.
-func (a accounts) resolve(text string, further []string) (u specs.User, err error) {
+// also gets the groups that list it as a member, unless a group is given and asInDocker is set.
+func (a accounts) resolve(text string, further []string, asInDocker bool) (u specs.User, err error) {
 	name, group, hasGroup := strings.Cut(text, ":")
 	entry, err := a.user(name)
 	if err != nil {
@@ -65,8 +65,9 @@ func (a accounts) resolve(text string, further []string) (u specs.User, err erro
 		}
 	}
 
+	isMember := entry.Name != "" && !(hasGroup && asInDocker)
 	for _, g := range a.groups {
-		if g.Name != entry.Name && entry.Name != "" && slices.Contains(g.List, entry.Name) {
+		if isMember && g.Name != entry.Name && slices.Contains(g.List, entry.Name) {
 			u.AdditionalGids = append(u.AdditionalGids, uint32(g.Gid))
 		}
 	}

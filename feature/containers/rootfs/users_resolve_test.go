@@ -9,7 +9,10 @@ import (
 
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/pkg/oci"
+	"github.com/moby/sys/user"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
+
+	"starling.dev/starling/kinds/host"
 )
 
 func TestUsersAreResolvedAsContainerdDoes(t *testing.T) {
@@ -51,8 +54,17 @@ func compare(t *testing.T, root, text string, further []string) {
 	spec := &oci.Spec{Root: &specs.Root{Path: root}, Linux: &specs.Linux{}, Process: &specs.Process{}}
 	wantErr := oci.Compose(append(options, oci.WithAppendAdditionalGroups(further...))...)(t.Context(), nil, &containers.Container{}, spec)
 
-	got, err := identityIn(root, text, further)
+	got, err := identityIn(root, text, host.Isolation{Groups: further})
 	if (err != nil) != (wantErr != nil) || (err == nil && !reflect.DeepEqual(got, spec.Process.User)) {
 		t.Errorf("%q with %v: got %+v, %v; containerd gives %+v, %v", text, further, got, err, spec.Process.User, wantErr)
+	}
+}
+
+func TestAGivenGroupReplacesTheUsersOwnAsInDocker(t *testing.T) {
+	a := accounts{users: []user.User{{Name: "web", Uid: 101, Gid: 102}}, groups: []user.Group{{Name: "video", Gid: 44, List: []string{"web"}}}}
+	for text, want := range map[string][]uint32{"web": {102, 44, 7}, "101:102": {102, 7}} {
+		if got, err := a.resolve(text, []string{"7"}, true); err != nil || !reflect.DeepEqual(got.AdditionalGids, want) {
+			t.Errorf("%s has the groups %v, want %v: %v", text, got.AdditionalGids, want, err)
+		}
 	}
 }

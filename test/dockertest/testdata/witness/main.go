@@ -4,11 +4,14 @@
 //	witness wrap COMMAND    is the image's entrypoint, and also serves
 //	witness report ADDRESS  prints one fact a line: its name, a tab and its value
 //	witness connect ADDRESS prints only the facts about connections
+//
+// With the variable WITNESS, it stands in for any program, and writes to a journal instead; see journal.go.
 package main
 
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"net"
@@ -16,18 +19,25 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
 )
 
 func main() {
+	if service := os.Getenv("WITNESS"); service != "" {
+		standIn(service)
+		return
+	}
+
 	switch os.Args[1] {
 	case "report":
+		say("command", words(strings.ReplaceAll(read("/proc/1/cmdline"), "\x00", " ")))
 		process()
-		limits()
+		limits("1")
 		mounts()
-		files()
+		files("/seen", "/run/secrets", "/.dockerenv")
 		network(os.Args[2:])
 	case "connect":
 		connect(os.Args[2:])
@@ -55,7 +65,12 @@ func serve() {
 	os.WriteFile("/seen/state/signal", fmt.Append(nil, <-signals), 0o644)
 }
 
-func say(name string, value ...any) { fmt.Printf("%s\t%s", name, fmt.Sprintln(value...)) }
+// facts gets the report.
+var facts io.Writer = os.Stdout
+
+func say(name string, value ...any) {
+	fmt.Fprintf(facts, "%s\t%s\n", name, strings.ReplaceAll(strings.TrimSuffix(fmt.Sprintln(value...), "\n"), "\n", `\n`))
+}
 
 func read(path string) string {
 	text, _ := os.ReadFile(path)
@@ -65,7 +80,6 @@ func read(path string) string {
 func words(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func process() {
-	say("command", words(strings.ReplaceAll(read("/proc/1/cmdline"), "\x00", " ")))
 	dir, _ := os.Getwd()
 	say("directory", dir)
 	host, _ := os.Hostname()
@@ -78,8 +92,11 @@ func process() {
 
 	for line := range strings.Lines(read("/proc/self/status")) {
 		name, value, _ := strings.Cut(line, ":")
-		if slices.Contains([]string{"Uid", "Gid", "Groups", "Umask", "CapBnd", "NoNewPrivs", "Seccomp", "SigIgn"}, name) {
+		if slices.Contains([]string{"Uid", "Gid", "Groups", "Umask", "NoNewPrivs", "Seccomp", "SigIgn"}, name) {
 			say(name, words(value))
+		}
+		if name == "CapBnd" {
+			capabilities(words(value))
 		}
 	}
 	for _, variable := range os.Environ() {
@@ -88,8 +105,18 @@ func process() {
 	}
 }
 
-func limits() {
-	for line := range strings.Lines(read("/proc/1/limits")) {
+// capabilities names three of a set, and gives the others as a number.
+func capabilities(set string) {
+	bits, _ := strconv.ParseUint(set, 16, 64)
+	for name, bit := range map[string]uint64{"NET_RAW": 1 << 13, "MKNOD": 1 << 27, "AUDIT_WRITE": 1 << 29} {
+		say("capability "+name, bits&bit != 0)
+		bits &^= bit
+	}
+	say("other capabilities", fmt.Sprintf("%x", bits))
+}
+
+func limits(process string) {
+	for line := range strings.Lines(read("/proc/" + process + "/limits")) {
 		if name, ok := strings.CutPrefix(line[:25], "Max "); ok {
 			say("limit of "+words(name), words(line[25:]))
 		}
@@ -100,7 +127,11 @@ func limits() {
 		"cpu":       {"cpu.max", "cpu/cpu.cfs_quota_us"},
 		"processes": {"pids.max", "pids/pids.max"},
 	} {
-		say("cgroup "+name, read("/sys/fs/cgroup/"+paths[0])+read("/sys/fs/cgroup/"+paths[1]))
+		limit := read("/sys/fs/cgroup/"+paths[0]) + read("/sys/fs/cgroup/"+paths[1])
+		if name == "processes" && limit == "4194304" { // the kernel has no more
+			limit = "max"
+		}
+		say("cgroup "+name, limit)
 	}
 	for _, name := range []string{"ipv4/ip_unprivileged_port_start", "ipv4/ping_group_range", "core/somaxconn"} {
 		say("sysctl "+filepath.Base(name), words(read("/proc/sys/net/"+name)))
@@ -124,8 +155,8 @@ func mounts() {
 	}
 }
 
-func files() {
-	for _, top := range []string{"/seen", "/run/secrets", "/.dockerenv"} {
+func files(tops ...string) {
+	for _, top := range tops {
 		filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return nil
@@ -135,9 +166,10 @@ func files() {
 			stat := info.Sys().(*syscall.Stat_t)
 			content, err := os.Readlink(path)
 			if err != nil {
-				content = read(path)
+				raw, _ := os.ReadFile(path)
+				content = string(raw)
 			}
-			say("file "+path, fmt.Sprintf("%v %d:%d %.40q", info.Mode(), stat.Uid, stat.Gid, content))
+			say("file "+path, fmt.Sprintf("%v %d:%d %.40q %08x", info.Mode(), stat.Uid, stat.Gid, content, crc32.ChecksumIEEE([]byte(content))))
 			return nil
 		})
 	}
