@@ -236,7 +236,7 @@ func inputsOf(o *Object, n *node, r *Memo, machine string) Inputs {
 	old := o.Results[n.name]
 	return Inputs{
 		Key: o.Key, ID: o.ID, Rev: o.Rev, Heads: o.Heads, Fields: r.fieldsOf(n.at), Previous: old.Outputs,
-		Machine: machine, Attempt: old.Attempt + 1,
+		Machine: machine, Attempt: old.Attempt + 1, Undone: old.Phase == PhaseUndone,
 	}
 }
 

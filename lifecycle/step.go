@@ -157,6 +157,8 @@ type Inputs struct {
 	// Now is when an acting step began. Done is true if it has succeeded with the same reads before.
 	Now  time.Time `json:"-"`
 	Done bool      `json:"-"`
+	// Undone is true if the step was undone last, as by a stop or a move.
+	Undone bool `json:"-"`
 }
 
 // Outputs are the fields that a step writes. They must be covered by its declared Outputs.

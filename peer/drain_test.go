@@ -48,6 +48,9 @@ func TestDrainedMachineKeepsWhatFitsNowhereElse(t *testing.T) {
 	if len(c.cores[1].host.pods) != 0 {
 		t.Error("the pod still runs on m2")
 	}
+	if before, after := c.cores[1].host.firstStarts, c.cores[2].host.firstStarts; before != 1 || after != 0 {
+		t.Errorf("%d starts on m2 and %d on m3 count as the first, whose postStart must succeed; want 1 and 0", before, after)
+	}
 }
 
 // A pod that has finished does not run again when its machine is drained, falls silent or is removed.

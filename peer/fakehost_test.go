@@ -36,6 +36,8 @@ type fakeHost struct {
 	stale int
 
 	alertRounds int
+	// firstStarts counts the starts of containers that have not run before.
+	firstStarts int
 }
 
 func newFakeHost(name string) *fakeHost {
@@ -118,6 +120,9 @@ func (c containers) Ensure(_ context.Context, p host.PodSandbox, specs []host.Co
 			if !c.h.disk.Dirs[m.Source].Write() {
 				c.h.stale++
 			}
+		}
+		if !s.HasRun {
+			c.h.firstStarts++
 		}
 		status := host.ContainerStatus{Name: s.Name, ID: s.Name, PID: uint32(c.h.pods[p.ID])}
 		if c.h.clock != nil {

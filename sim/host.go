@@ -189,7 +189,7 @@ func (c hostContainers) Ensure(_ context.Context, pod host.PodSandbox, specs []h
 
 func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec) host.ContainerStatus {
 	old := in.containers[s.Name]
-	s.WasRunning = false // it is no part of the container, and only hooks depend on it
+	s.HasRun = false // it is no part of the container, and only hooks depend on it
 	same := old != nil && old.rerun == pod.Rerun && old.alias == pod.Alias && fmt.Sprint(old.spec) == fmt.Sprint(s)
 	switch {
 	case same && !old.status.Exited:

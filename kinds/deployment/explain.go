@@ -64,7 +64,7 @@ func phaseOf(of lifecycle.Subject) string {
 	case trouble.State == lifecycle.StateBlocked && trouble.Code == api.RolledBack:
 		return "rolled back"
 	case of.Eval.Verdict == lifecycle.Converged && of.Eval.Goal == api.TargetReady && status.Replicas() > 0 && status.Ready() == 0:
-		return "completed" // otherwise it would wait for a pod that serves
+		return "completed" // a deployment converges only once each replica is ready or has completed
 	}
 	return ""
 }

@@ -123,8 +123,8 @@ type ContainerSpec struct {
 	// PostStart runs after each start, and Ensure waits for it. A failure counts as an exit, unless they have succeeded at an
 	// earlier start with this spec. PreStop runs before the stop signal and its grace.
 	PostStart, PreStop []Hook
-	// WasRunning means that the container ran when it was last seen. If this machine does not know it, it was lost with another one.
-	WasRunning bool
+	// HasRun means that the container has started before. If this machine does not know it, it was stopped, moved or lost.
+	HasRun bool
 }
 
 // Mount binds a directory of the machine into a container.

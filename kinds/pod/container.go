@@ -107,7 +107,7 @@ func returnToCompleted(ctx context.Context, h host.Host, in lifecycle.Inputs, r 
 func ensureContainers(ctx context.Context, h host.Host, in lifecycle.Inputs, r containerReads) (lifecycle.Outputs, error) {
 	specs := containerSpecs(r)
 	for i, s := range specs {
-		specs[i].WasRunning = containerStatuses(in.Previous).Get(s.Name).HasPID()
+		specs[i].HasRun = in.Undone || containerStatuses(in.Previous).Get(s.Name).HasPID()
 	}
 	dirs, err := addVolumes(ctx, h, in, r, specs)
 	if err != nil {

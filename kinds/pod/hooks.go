@@ -43,7 +43,7 @@ func fieldsOfHook(at, timeout string) []api.Field {
 var hookGroups = slices.Concat(
 	groupsOfHooks(groupPostStart, "Commands that run in the container after each start, also after a sleep, in the order of their "+
 		"names. The pod is not ready, and its probes don't begin, until they have ended. If one fails, the container is stopped, and "+
-		"counts as crashed. Once they have succeeded, a failure after a crash, a reboot, a failover, a sleep or a rollback is "+
+		"counts as crashed. Once they have succeeded, a failure at a later start of that pod, also on another machine, is "+
 		"only the warning HookFailed. All run again if an edit or a restart of the peer interrupts one. A change restarts the container."),
 	groupsOfHooks(groupPreStop, "Commands that run in the container before its stop signal, also before a sleep, in the order of "+
 		"their names. The whole stop.grace follows. At a shutdown they leave the program its grace, or half of the remaining time if "+

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/grace"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
@@ -62,8 +63,8 @@ func (e *runner) stillServes(a *action) bool {
 	}
 
 	o := a.t.snap()
-	hasGrace := o.Fields.Duration("spec.stop.grace") > 0 // otherwise there is no [Leaving]
-	return hasGrace && len(podkind.Ports(o.Fields)) > 0 && wasReadyOn(o, e.turn.Self.Name)
+	stopsGently := grace.StopTime(o.Fields) > 0 // otherwise there is no [Leaving]
+	return stopsGently && len(podkind.Ports(o.Fields)) > 0 && wasReadyOn(o, e.turn.Self.Name)
 }
 
 // wasReadyOn reports whether the results of a pod show ready containers on a machine, whatever its goal is now.

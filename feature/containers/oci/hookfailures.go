@@ -23,7 +23,7 @@ type HookFailure struct {
 	At      time.Time `json:"at"`
 }
 
-// HookPlace identifies the hooks of one container and moment. It has the name of the pod, which the pod's successor may have, too.
+// HookPlace identifies the hooks of one container and moment. It uses the pod's name, which a successor may reuse.
 type HookPlace struct {
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`

@@ -195,7 +195,7 @@ func passedBefore(pod host.PodSandbox, spec host.ContainerSpec, have []record) s
 	if len(have) > 0 {
 		return slices.MaxFunc(have, func(a, b record) int { return cmp.Compare(a.Generation, b.Generation) }).passedSpec()
 	}
-	if spec.WasRunning && len(spec.PostStart) > 0 {
+	if spec.HasRun && len(spec.PostStart) > 0 {
 		return specHash(pod, spec)
 	}
 	return ""

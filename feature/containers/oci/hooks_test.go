@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"errors"
+	"io/fs"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/host"
 )
@@ -200,7 +203,7 @@ func TestAPreStopKeepsItsLimitAcrossAttempts(t *testing.T) {
 	}
 }
 
-func TestAPreStopOutlastsTheGraceAndTheWholeGraceFollows(t *testing.T) {
+func TestAPreStopOutlastsTheGrace(t *testing.T) {
 	for _, grace := range []time.Duration{0, time.Millisecond} {
 		f := newFixture(t)
 		spec := app("stubborn")
@@ -224,8 +227,8 @@ func TestAKilledCommandRunsNothingFurther(t *testing.T) {
 	if _, err := f.Exec(ctx, f.pod.ID, "app", script); err == nil {
 		t.Fatal("the command has ended by itself")
 	}
-	if _, err := os.Stat(fmt.Sprintf("/proc/%d/root/complete", pid)); err == nil {
-		t.Error("the command has gone on to its next step")
+	if _, err := os.Stat(fmt.Sprintf("/proc/%d/root/complete", pid)); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the command has gone on to its next step: %v", err)
 	}
 }
 
@@ -267,7 +270,7 @@ func TestAPostStartThatWorksOnlyOnceKeepsNoContainerDown(t *testing.T) {
 	if err := f.Containers().Remove(f.ctx, f.pod.ID); err != nil {
 		t.Fatal(err)
 	}
-	spec.WasRunning = true
+	spec.HasRun = true
 	runs("after a failover")
 
 	spec.PostStart = hooks("args")

@@ -66,7 +66,7 @@ func TestSpecHashIsStable(t *testing.T) {
 		"spec.Mounts.FromImage", "spec.Mounts.File", "spec.Mounts.Exact", // released hashes lack them
 		"spec.Mounts.Foreign", "spec.Mounts.NoExec", // a share with other options has another source
 		"spec.PreStop", "spec.PreStop.Name", "spec.PreStop.Command", "spec.PreStop.User", "spec.PreStop.WorkDir", "spec.PreStop.Env",
-		"spec.PreStop.Timeout", "spec.WasRunning",
+		"spec.PreStop.Timeout", "spec.HasRun",
 	}
 	var varied []string
 	check := func(field string, change func()) {
