@@ -15,6 +15,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"io/fs"
+
 	"starling.dev/starling/feature/containers/testimage"
 	"starling.dev/starling/kinds/host"
 )
@@ -42,23 +44,34 @@ func (call onOutput) Write(p []byte) (int, error) {
 
 // The container's first process collects no orphans, so a zombie would stay.
 func TestKilledCheckLeavesNoProcess(t *testing.T) {
-	f := newFixture(t)
-	pid := f.ensure(app())[0].PID
+	f, spec := newFixture(t), app()
+	for _, dir := range []string{"/usr", "/lib", "/lib64"} {
+		spec.Mounts = append(spec.Mounts, host.Mount{Source: dir, Target: dir, ReadOnly: true})
+	}
+	root := fmt.Sprintf("/proc/%d/root", f.ensure(spec)[0].PID)
 
-	ctx, cancel := context.WithCancel(f.ctx)
-	defer cancel()
-	check := ExecSpec{Args: []string{"/bin/probe", "nest", "2"}, Stdout: onOutput(cancel)}
-	if _, err := f.Exec(ctx, f.pod.ID, "app", check); err == nil {
-		t.Fatal("the command has ended by itself")
+	const hang, next = "/bin/probe nest 1", "; echo >/next"
+	checks := [][]string{
+		{"/bin/probe", "nest", "2"},
+		{"/usr/bin/python3", "-c", `import subprocess as s; s.run("` + hang + `".split(), stderr=s.PIPE); open("/next", "w")`},
+	}
+	for _, script := range []string{hang, hang + " | /usr/bin/cat", "x=$(" + hang + " >&3)", "(" + hang + next + ")", hang + " & wait"} {
+		checks = append(checks, []string{"/usr/bin/dash", "-c", "exec 3>&1; " + script + next})
+		checks = append(checks, []string{"/usr/bin/bash", "-c", "exec 3>&1; " + script + next})
 	}
 
-	entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/root/proc", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		if name := e.Name(); name != "1" && strings.Trim(name, "0123456789") == "" {
-			t.Errorf("process %s is left", name)
+	for _, args := range checks {
+		ctx, cancel := context.WithCancel(f.ctx)
+		defer cancel()
+		if _, err := f.Exec(ctx, f.pod.ID, "app", ExecSpec{Args: args, Stdout: onOutput(cancel)}); err == nil {
+			t.Fatalf("%q has ended by itself", args)
+		}
+
+		if left, _ := filepath.Glob(root + "/proc/[0-9]*"); len(left) != 1 {
+			t.Fatalf("%q leaves the processes %v", args, left)
+		}
+		if _, err := os.Stat(root + "/next"); !errors.Is(err, fs.ErrNotExist) {
+			t.Fatalf("%q has gone on to its next step: %v", args, err)
 		}
 	}
 }

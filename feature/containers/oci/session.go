@@ -52,7 +52,7 @@ func killSession(leader, first uint32) {
 				_ = unix.Kill(m.pid, unix.SIGKILL) // it may have ended
 			case allStopped && len(childrenOf(m.pid, living)) == 0 && !collecting[m.pid]:
 				collecting[m.pid] = true
-				go collectAndKill(m.pid, children) // it ends with the process
+				go collectAndKill(m.pid, len(children)) // it ends with the process
 			}
 		}
 		time.Sleep(sessionPause)

@@ -2,60 +2,55 @@ package oci
 
 import (
 	"runtime"
-	"slices"
 	"unsafe"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
 // A killed process stays a zombie, and counts against its container's limit, until its parent collects it. An orphan may stay forever,
 // since few first processes collect orphans. But a shell that lives to collect its child also runs its next command. So the parent is
-// traced: it may make only the system calls of a wait.
+// traced, and its next system calls are replaced with waits.
 
-// waitCalls are the system calls with which shells wait for a child, or for the end of its output.
-var waitCalls = []uint64{
-	unix.SYS_WAIT4, unix.SYS_WAITID, unix.SYS_READ, unix.SYS_CLOSE,
-	unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_RT_SIGSUSPEND,
-	unix.SYS_RT_SIGRETURN, // the handler of SIGCHLD may have begun before the process stopped
-}
+// anyChild is -1, as the first argument of a wait. The children have other IDs in their container than here.
+const anyChild = 1<<64 - 1
 
-// collectAndKill lets a stopped process collect its dead children, and kills it. If it waits for something else, collectAndKill blocks
-// until the caller kills it. If it can't be traced, its children stay zombies.
-func collectAndKill(pid int, children []int) {
+// collectAndKill makes a stopped process collect a number of dead children, and kills it. If the process makes no system call, collectAndKill
+// blocks until the caller kills it. If it can't be traced, its children stay zombies.
+func collectAndKill(pid int, children int) {
 	runtime.LockOSThread() // a tracer is a thread
 	defer runtime.UnlockOSThread()
 
-	var traced []int
-	threads, _ := procfs.AllThreads(pid)
-	for _, thread := range threads {
-		// If the peer ends, the kernel kills the process.
-		if ptrace(unix.PTRACE_SEIZE, thread.PID, unix.PTRACE_O_TRACESYSGOOD|unix.PTRACE_O_EXITKILL) == nil {
-			traced = append(traced, thread.PID)
+	const options = unix.PTRACE_O_TRACESYSGOOD | unix.PTRACE_O_EXITKILL // if the peer ends, the kernel kills the process
+	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(pid), 0, options, 0, 0)
+	if errno == 0 {
+		collect(pid, children)
+	}
+
+	_ = unix.Kill(pid, unix.SIGKILL)   // it may have ended
+	for errno == 0 && awaitStop(pid) { // its parent hears of its end only after its tracer
+	}
+}
+
+// collect runs a traced process until it has waited for each child. It gets no signals, and its other threads stay stopped.
+func collect(pid int, children int) {
+	for awaitStop(pid) {
+		if entersCall(pid) {
+			if children == 0 || replaceWithWait(pid) != nil {
+				return
+			}
+			children--
 		}
-	}
-
-	// The first thread comes last, since its end is reported only after that of all others.
-	slices.Reverse(traced)
-	for _, thread := range traced {
-		finishWait(thread, children)
-	}
-
-	_ = unix.Kill(pid, unix.SIGKILL) // it may have ended
-	for _, thread := range traced {
-		for awaitStop(thread) { // its parent hears of its end only after its tracer
+		if unix.PtraceSyscall(pid, 0) != nil {
+			return
 		}
 	}
 }
 
-// finishWait runs a traced thread until some processes are collected, or until it is about to do anything but wait. It gets no signals.
-func finishWait(thread int, children []int) {
-	remains := func(pid int) bool { return unix.Kill(pid, 0) == nil }
-	for awaitStop(thread) && slices.ContainsFunc(children, remains) && onlyWaits(thread) {
-		if unix.PtraceSyscall(thread, 0) != nil {
-			return
-		}
-	}
+// entersCall reports whether a traced process has stopped at the beginning of a system call. A kill then skips that call.
+func entersCall(pid int) bool {
+	var op uint8 // the first field of the kernel's ptrace_syscall_info
+	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GET_SYSCALL_INFO, uintptr(pid), 1, uintptr(unsafe.Pointer(&op)), 0, 0)
+	return errno == 0 && op == unix.PTRACE_SYSCALL_INFO_ENTRY
 }
 
 // awaitStop waits until a traced thread stops. It reports false if that has ended.
@@ -66,23 +61,4 @@ func awaitStop(thread int) bool {
 			return err == nil && status.Stopped()
 		}
 	}
-}
-
-// onlyWaits reports false for a stopped thread that is about to make a system call other than the waitCalls.
-func onlyWaits(thread int) bool {
-	var info struct { // the start of the kernel's ptrace_syscall_info
-		op   uint8
-		_    [23]byte
-		call uint64
-	}
-	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GET_SYSCALL_INFO, uintptr(thread),
-		unsafe.Sizeof(info), uintptr(unsafe.Pointer(&info)), 0, 0)
-	return errno == 0 && (info.op != unix.PTRACE_SYSCALL_INFO_ENTRY || slices.Contains(waitCalls, info.call))
-}
-
-func ptrace(request uintptr, thread int, data uintptr) error {
-	if _, _, errno := unix.Syscall6(unix.SYS_PTRACE, request, uintptr(thread), 0, data, 0, 0); errno != 0 {
-		return errno
-	}
-	return nil
 }
