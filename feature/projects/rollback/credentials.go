@@ -93,6 +93,10 @@ func (k Credentials) Keep(undoing []peer.Edit) (edits []peer.Edit, notes []strin
 
 	// Restored data may need the password of its time.
 	withData := slices.ContainsFunc(edits, func(e peer.Edit) bool { return e.Fields.Has(volume.FieldRestore) })
+	if fault := k.refuseStaleFiles(edits); fault != nil && !withData {
+		return nil, nil, fault
+	}
+
 	for _, v := range found.names() {
 		at := api.Child(secret.Values, v.name)
 		i := slices.IndexFunc(edits, func(e peer.Edit) bool { return e.Key == v.secret && e.Fields.Has(at) })

@@ -124,3 +124,16 @@ func TestAFileOfSettingsIsNamedIfItsCredentialsGoBack(t *testing.T) {
 		}
 	}
 }
+
+func TestARollbackGivesNoFileTheFormerValueOfACredentialThatStays(t *testing.T) {
+	key := secret.Key("shop", secret.MountedPrefix+"pgpass")
+	for earlier, isRefused := range map[string]bool{"db:5432:shop:Old-Redis-1": true, "other:5432:shop:New-Redis-2": false} {
+		k := rotated(mounting("secret", key.Name, "value"), "Old-Redis-1")
+		k.now[key] = api.Fields{"spec.values.value": api.Str("db:5432:shop:New-Redis-2")}
+
+		_, _, fault := k.Keep([]peer.Edit{apply(key, api.Fields{"spec.values.value": api.Str(earlier)})})
+		if (fault != nil) != isRefused {
+			t.Errorf("back to %s: got %v, want a refusal: %v", earlier, fault, isRefused)
+		}
+	}
+}

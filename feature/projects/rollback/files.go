@@ -80,8 +80,14 @@ func (s specs) after(edits []peer.Edit) specs {
 	return next
 }
 
-// nameFiles names the mounted files to which some edits give a credential that they don't have today.
-func (k Credentials) nameFiles(edits []peer.Edit) (notes []string) {
+// changedMount is a mount of a workload whose files some edits change. only names its one file, or is empty.
+type changedMount struct {
+	workload      api.Key
+	path, only    string
+	before, after map[string]string
+}
+
+func (k Credentials) changedMounts(edits []peer.Edit) (list []changedMount) {
 	next := k.now.after(edits)
 	for _, key := range slices.SortedFunc(maps.Keys(next), api.Key.Compare) {
 		for _, mount := range mountsOf(next[key]) {
@@ -90,14 +96,41 @@ func (k Credentials) nameFiles(edits []peer.Edit) (notes []string) {
 				continue
 			}
 
-			only := next[key].String(mount + ".file")
-			if names := withOtherCredentials(k.filesIn(from, k.now[from]), k.filesIn(to, next[to]), only); len(names) > 0 {
-				notes = append(notes, fmt.Sprintf("%s: the earlier credentials are back in %s, at %s",
-					key, strings.Join(names, ", "), next[key].String(mount+".path")))
-			}
+			list = append(list, changedMount{
+				workload: key, path: next[key].String(mount + ".path"), only: next[key].String(mount + ".file"),
+				before: k.filesIn(from, k.now[from]), after: k.filesIn(to, next[to]),
+			})
+		}
+	}
+	return list
+}
+
+// nameFiles names the mounted files to which some edits give a credential that they don't have today.
+func (k Credentials) nameFiles(edits []peer.Edit) (notes []string) {
+	for _, m := range k.changedMounts(edits) {
+		if names := withOtherCredentials(m.before, m.after, m.only); len(names) > 0 {
+			notes = append(notes, fmt.Sprintf("%s: the earlier credentials are back in %s, at %s", m.workload, strings.Join(names, ", "), m.path))
 		}
 	}
 	return notes
+}
+
+// refuseStaleFiles fails if some edits give a mounted file the earlier value of a project's credential. The credential itself stays, so
+// the file would no longer fit it.
+func (k Credentials) refuseStaleFiles(edits []peer.Edit) *api.Error {
+	changed := slices.DeleteFunc(k.changed(), k.isCommon)
+	for _, m := range k.changedMounts(edits) {
+		for name, text := range m.after {
+			isBack := func(c clearText) bool {
+				return c.secret.Namespace == m.workload.Namespace && strings.Contains(text, c.text) && !strings.Contains(m.before[name], c.text)
+			}
+			if i := slices.IndexFunc(changed, isBack); i >= 0 && (m.only == "" || name == m.only) {
+				return api.Errorf(api.Invalid, "the earlier revision of %s has a former value of %s at %s, and a rollback keeps today's; "+
+					"nothing was changed. Deploy the earlier files with today's credentials instead", m.workload, changed[i].name, m.path)
+			}
+		}
+	}
+	return nil
 }
 
 // sourceOf returns the config or the secret of a workload's mount, or zero.
