@@ -133,6 +133,7 @@ func (p *conversion) convertServices() {
 		s.convert()
 	}
 
+	p.omitTopExtensions()
 	for name := range p.source.Jobs {
 		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
 	}

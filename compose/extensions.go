@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -22,6 +23,20 @@ func (s *service) omitStrayExtensions() {
 	for key := range s.in.Deploy.Extensions {
 		if meant := meantExtension(key); meant != "" {
 			s.omit("deploy."+key, "write %s beside deploy, not below it", meant)
+		}
+	}
+}
+
+// omitTopExtensions reports the keys of a service that stand at the top of the file, unless a service has the same key. Then the one at
+// the top may hold an anchor.
+func (p *conversion) omitTopExtensions() {
+	for key := range p.source.Extensions {
+		isUsed := key == admitExtension
+		for _, s := range p.source.AllServices() {
+			isUsed = isUsed || s.Extensions[key] != nil
+		}
+		if !isUsed && slices.Contains(extensions, key) {
+			p.Omitted = append(p.Omitted, key+": it has no effect at the top of the file; write it below a service")
 		}
 	}
 }

@@ -180,3 +180,10 @@ func TestAnInitHookIsNoGuest(t *testing.T) {
 func TestAServiceWithASiteIsNoJob(t *testing.T) {
 	converts(t, `a: {image: a, restart: "no", x-site: a.test}`, map[string]string{"Deployment/a spec.restart": `"never"`})
 }
+
+func TestAnExtensionAtTheTopIsLeftOutUnlessAServiceHasIt(t *testing.T) {
+	p := converts(t, "a: {image: a, x-apart: one}}\nx-apart: one\nx-site: {hosts: [a.test]", nil)
+	if got := strings.Join(p.Omitted, "\n"); got != "x-site: it has no effect at the top of the file; write it below a service" {
+		t.Errorf("left out: %s", got)
+	}
+}
