@@ -55,8 +55,10 @@ func newJournal(t *testing.T, root string, project resolved) journal {
 func (j journal) write(t *testing.T, name, content string) {
 	check(t, os.MkdirAll(j.dir, 0o777))
 	check(t, os.Chmod(j.dir, 0o777))
-	check(t, os.WriteFile(filepath.Join(j.dir, name), []byte(content), 0o666))
-	check(t, os.Chmod(filepath.Join(j.dir, name), 0o666))
+	next := filepath.Join(j.dir, "next")
+	check(t, os.WriteFile(next, []byte(content), 0o666))
+	check(t, os.Chmod(next, 0o666))
+	check(t, os.Rename(next, filepath.Join(j.dir, name)))
 }
 
 func (j journal) read(name string) string {

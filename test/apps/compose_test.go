@@ -201,7 +201,7 @@ func (b bench) compare(t *testing.T, write func(*testing.T, string), listed *doc
 	for _, s := range sides {
 		s.journal.write(t, "names", strings.Join(s.journal.project.names(), " "))
 	}
-	await(t, patience/8, func() bool { // names take a moment to spread
+	await(t, patience/2, func() bool { // names take a moment to spread
 		unexpected = compare("names")
 		return theirs.journal.hasTriedNames() && len(unexpected) == 0
 	})

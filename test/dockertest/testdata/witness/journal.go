@@ -134,18 +134,28 @@ func tellName(service string) {
 	}
 }
 
-// tryNames reports again and again which service each name leads to. Of a name with ? before it, it reports only the addresses.
+// tryNames reports which service each name leads to, and retries those without one. Of a name with ? before it, it reports the address.
 func tryNames(service string) {
+	var answers []string
 	for ; ; time.Sleep(pause) {
 		names := strings.Fields(read(journal + "names"))
 		if len(names) == 0 {
 			continue
 		}
+		if answers == nil {
+			answers = slices.Repeat([]string{"nothing"}, len(names))
+		}
 
-		answers := make([]string, len(names))
 		var wg sync.WaitGroup
+		turns := make(chan struct{}, 4) // a large project would flood its name server
 		for i, name := range names {
-			wg.Go(func() { answers[i] = try(name) })
+			if answers[i] == "nothing" || answers[i] == "no answer" {
+				turns <- struct{}{}
+				wg.Go(func() {
+					answers[i] = try(name)
+					<-turns
+				})
+			}
 		}
 		wg.Wait()
 
