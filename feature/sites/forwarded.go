@@ -14,6 +14,7 @@ import (
 // origin says who sent a request, and how.
 type origin struct {
 	client netip.Addr
+	source netip.Addr // see [Site.sourceOf]
 	// proxies lists the trusted proxies that the request has passed, the last one first.
 	proxies []netip.Addr
 	scheme  string
@@ -28,15 +29,14 @@ func senderOf(remote string) netip.Addr { return netutil.AddressOf(remote).Unmap
 const maxProxies = 8
 
 // originOf follows X-Forwarded-For from its end for as long as the senders are trusted. Anyone can have written the rest.
-// With ProxyProtocol, the sender passes the visitor's bytes on as they are, with or without a PROXY header. So only a proxy that such
-// a header names can be trusted.
+// The sender of a PROXY header passes the visitor's bytes on as they are, so then only a proxy that the header names can be trusted.
 func (s Site) originOf(r *http.Request, sender netip.Addr, header proxyHeader) origin {
 	trusted := s.TrustedProxies
 	o := origin{client: cmp.Or(header.visitor, sender), scheme: "http"}
 	if r.TLS != nil || header.secure {
 		o.scheme = "https"
 	}
-	unnamed := s.ProxyProtocol && !header.visitor.IsValid()
+	unnamed := header.present && !header.visitor.IsValid()
 	if unnamed || !trusted.Contains(o.client) {
 		return o
 	}
@@ -55,6 +55,18 @@ func (s Site) originOf(r *http.Request, sender netip.Addr, header proxyHeader) o
 		o.proxies, o.client = append(o.proxies, o.client), parseHop(strings.TrimSpace(hop))
 	}
 	return o
+}
+
+// sourceOf returns the address by which limits count a request: that of the client, as far as listed proxies vouch for it. A range of
+// all addresses lists none, since a visitor could then choose a new address for each request.
+func (s Site) sourceOf(sender netip.Addr, o origin) netip.Addr {
+	for _, hop := range append([]netip.Addr{sender}, o.proxies...) {
+		lists := func(p netip.Prefix) bool { return p.Bits() > 0 && p.Contains(hop) }
+		if !slices.ContainsFunc(s.TrustedProxies, lists) {
+			return hop
+		}
+	}
+	return o.client
 }
 
 // parseHop reads an address with or without a port. For "unknown" and the like it returns ::, which must not count as the proxy itself.

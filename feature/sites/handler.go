@@ -81,7 +81,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 
 	from := s.originOf(r, sender, header)
-	from.caller = caller
+	from.source, from.caller = s.sourceOf(sender, from), caller
 	out := newLogged(w, r, host, from)
 	defer func() { h.accesses.Add(s.Key, 0, out.end()) }()
 
@@ -148,12 +148,12 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	if route.Options == nil {
 		h.serve(w, r, v)
 	} else {
-		h.serveFiltered(w, r, v)
+		h.serveFiltered(w, r, v, from.source)
 	}
 }
 
-// serveFiltered answers a request whose route has options.
-func (h *handler) serveFiltered(w *logged, r *http.Request, v visit) {
+// serveFiltered answers a request whose route has options. Their limits count it for source.
+func (h *handler) serveFiltered(w *logged, r *http.Request, v visit, source netip.Addr) {
 	ask := func(w http.ResponseWriter, r *http.Request, to routing.Forward) (*forward.Response, error) {
 		answer, a, err := h.ask(w, r, v.authentication(to))
 		if err == nil {
@@ -166,8 +166,8 @@ func (h *handler) serveFiltered(w *logged, r *http.Request, v visit) {
 		passed = true
 		h.serve(w, r, v)
 	}
-	fromPod := v.caller != nil || h.cluster.Contains(v.client)
-	about := filter.Visit{Site: v.site.Name, Client: v.client, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: v.errorPage}
+	fromPod := v.caller != nil || h.cluster.Contains(source)
+	about := filter.Visit{Site: v.site.Name, Client: v.client, Source: source, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: v.errorPage}
 	h.filters.Serve(w, r, v.route.Options, about, pass)
 	limited := v.route.Options.RateLimit != nil && w.entry.Status == http.StatusTooManyRequests
 	if passed || limited { // a flood must neither raise an alarm, nor hide failures among its requests

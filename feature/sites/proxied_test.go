@@ -47,9 +47,14 @@ func dialFrom(t *testing.T, sender string, to netip.AddrPort, first string) net.
 	return c
 }
 
-// exchange sends a request with a forged address. It returns the body of a good answer, or else the status, or "closed".
+// exchange sends a request with a forged address, and returns its outcome.
 func exchange(c net.Conn, host string) string {
 	fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nX-Forwarded-For: 198.51.100.9\r\n\r\n", host)
+	return outcomeOn(c)
+}
+
+// outcomeOn returns the body of a good answer, or else the status, or "closed".
+func outcomeOn(c net.Conn) string {
 	answer, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		return "closed"
@@ -94,7 +99,7 @@ func TestEachSiteDecidesWhoseProxyHeaderCounts(t *testing.T) {
 		{"a CDN before the balancer", balancer, "PROXY TCP4 192.0.2.5 192.0.2.1 1 80\r\n", "shop", "198.51.100.9, 192.0.2.5"},
 		{"LOCAL", balancer, localV2, "shop", balancer},
 		{"UNKNOWN", balancer, "PROXY UNKNOWN\r\n", "shop", balancer},
-		{"no header", balancer, "", "shop", balancer},
+		{"no header, as from an HTTP proxy", balancer, "", "shop", "198.51.100.9, " + balancer},
 		{"no header, at a site behind an HTTP proxy", balancer, "", "http", "198.51.100.9, " + balancer},
 		{"a broken header", balancer, "PROXY TCP4 visitor\r\n", "shop", "closed"},
 		{"a second header", balancer, visitorV2 + strangerV1, "shop", "400"},

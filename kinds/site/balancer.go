@@ -18,7 +18,7 @@ var balancerFields = []api.Field{
 	{Path: fieldProxyProtocol, Type: api.TypeBool,
 		Doc: "Whether connections from trustedProxies may begin with a header of the PROXY protocol, version 1 or 2, which names the " +
 			"visitor. A request counts as HTTPS if the header says that the sender has ended TLS. " +
-			"Without a header, the sender counts as the visitor. X-Forwarded-* is believed only if a header names one of " +
+			"On a connection with a header, X-Forwarded-* is believed only if the header names one of " +
 			"trustedProxies, such as a CDN in front of the balancer. A site refuses a connection with a header unless it has this field " +
 			"and trusts the sender. At its limits on connections and requests, a machine takes from the sender that has most, and " +
 			"there from the visitor that has most."},

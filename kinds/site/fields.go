@@ -21,7 +21,7 @@ func optionFields() []api.Field {
 	fields := slices.Concat([]api.Field{
 		{Path: fieldTrustedProxies, Type: api.TypeStrings,
 			Doc: "The addresses or ranges of proxies in front of the site, such as a CDN. Their X-Forwarded-For names the visitor, and " +
-				"their X-Forwarded-Proto the scheme."},
+				"their X-Forwarded-Proto the scheme. Limits ignore the claims of a sender that only 0.0.0.0/0 or ::/0 covers."},
 		{Path: fieldInternal, Type: api.TypeBool,
 			Doc: "Whether the site serves only pods, which call it by its name, as in http://NAME/. Allows apply to the calling pod. " +
 				"It also needs one for the pods of auth.forward, and for port 80 of the machines if its outgoing traffic is limited. " +

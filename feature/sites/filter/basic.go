@@ -56,7 +56,7 @@ func (p *passwords) authenticate(w http.ResponseWriter, r *http.Request, b *rout
 	if given && !known {
 		checked = slices.Min(slices.Collect(maps.Keys(b.Users))) // or the time would tell which users exist
 	}
-	if !given || !p.matches(r.Context(), v.Client, routing.Stored(checked, b.Users[checked]), password) || !known {
+	if !given || !p.matches(r.Context(), v.Source, routing.Stored(checked, b.Users[checked]), password) || !known {
 		w.Header().Set("WWW-Authenticate", fmt.Sprintf(`Basic realm=%q, charset="UTF-8"`, v.Site))
 		refuse(w, http.StatusUnauthorized, "this site needs a user and a password")
 		return false
@@ -70,7 +70,7 @@ func (p *passwords) authenticate(w http.ResponseWriter, r *http.Request, b *rout
 }
 
 // matches compares a password with a stored one, or with a hash as htpasswd writes it.
-func (p *passwords) matches(ctx context.Context, client netip.Addr, stored, password string) bool {
+func (p *passwords) matches(ctx context.Context, source netip.Addr, stored, password string) bool {
 	switch {
 	case stored == "" || len(password) > maxPassword:
 		return false
@@ -88,7 +88,7 @@ func (p *passwords) matches(ctx context.Context, client netip.Addr, stored, pass
 		return true
 	}
 
-	unlock, err := p.turns.Lock(ctx, netutil.SourceOf(client).String())
+	unlock, err := p.turns.Lock(ctx, netutil.SourceOf(source).String())
 	if err != nil {
 		return false
 	}

@@ -25,7 +25,9 @@ func New() *Filters { return &Filters{passwords: newPasswords(), compressor: new
 type Visit struct {
 	Site   string // its name
 	Client netip.Addr
-	// FromPod says that the client is a pod, which has one address and not a network of them.
+	// Source is the address by which limits count the request. Unlike Client, it is never the visitor's own claim.
+	Source netip.Addr
+	// FromPod says that the source is a pod, which has one address and not a network of them.
 	FromPod bool
 	Began   time.Time
 	// Ask sends a request to a service of forward authentication. Its response is for w.

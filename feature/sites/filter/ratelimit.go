@@ -31,9 +31,9 @@ type limiter struct {
 
 // admit counts a request, or refuses it.
 func (l *limiter) admit(w http.ResponseWriter, limit *routing.RateLimit, v Visit) (ok bool) {
-	b := bucket{*limit, netutil.SourceOf(v.Client)}
+	b := bucket{*limit, netutil.SourceOf(v.Source)}
 	if v.FromPod {
-		b.client = netip.PrefixFrom(v.Client, v.Client.BitLen())
+		b.client = netip.PrefixFrom(v.Source, v.Source.BitLen())
 	}
 
 	wait := l.take(b, v.Began)
