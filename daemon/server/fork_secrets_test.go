@@ -17,10 +17,12 @@ func TestAForkGetsNoSecretOfItsLeftOutParts(t *testing.T) {
 		object("Secret shop/backup", "generate: {password: 24}"),
 		object("Secret shop/share", "values: {username: ada, password: made-up-4}"),
 		object("Secret shop/staff", "values: {ada: made-up-5}"),
+		object("Secret shop/dns", "values: {token: made-up-6}"),
 		workload("Deployment shop/db", "ports: {db: 5432}, env: {A: '${secret/app:db}'}, "+
 			"mounts: {data: {path: /d}, n: {path: /n, share: 'smb://files/x', credentials: share}}",
 			"volumes: {data: {backup: {to: /backups, secret: backup}}}"),
-		object("Site shop/shop", "hosts: [shop.example.com], to: 'db:db', auth: {basic: staff}"),
+		object("Site shop/shop", "hosts: [shop.example.com], to: 'db:db', auth: {basic: staff}, "+
+			"tls: {acme: {email: a@example.com, directory: 'https://127.0.0.1:1', dns: {provider: cloudflare, secret: dns}}}"),
 		object("Alert shop/ops", "webhook: '${secret/app:hook}'"),
 	)
 	hasValues := func(name string, want ...string) {
@@ -35,13 +37,14 @@ func TestAForkGetsNoSecretOfItsLeftOutParts(t *testing.T) {
 	m.admin.fork(req)
 	hasValues("app", "db", "spare")
 	hasValues("stored", "DB")
-	for _, name := range []string{"backup", "share", "staff"} {
+	for _, name := range []string{"backup", "share", "staff", "dns"} {
 		hasValues(name)
 	}
 
 	req.Public = new(true) // the site gets its own login back
 	m.admin.fork(req)
 	hasValues("staff", "ada")
+	hasValues("dns")
 	hasValues("app", "db", "spare")
 }
 

@@ -1,7 +1,10 @@
 package site
 
 import (
+	"strings"
+
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -21,6 +24,16 @@ func ServedSecrets(site api.Key, f api.Fields) []api.Key {
 	keys := append(UserSecrets(site.Namespace, f), Secret(site, f))
 	for _, at := range places(f) {
 		keys = append(keys, secret.Key(site.Namespace, f.String(at+".https.trust")))
+	}
+	return keys
+}
+
+// CopiedLogins returns the secrets that the inventory of a Compose project lists. They hold its proxy's login for DNS.
+func CopiedLogins(namespace string, inventory api.Fields) (keys []api.Key) {
+	for line := range strings.FieldsSeq(inventory.String(config.InventoryObjects)) {
+		if name, isSecret := strings.CutPrefix(line, "Secret/"); isSecret {
+			keys = append(keys, secret.Key(namespace, name))
+		}
 	}
 	return keys
 }

@@ -8,7 +8,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/peer"
 )
 
@@ -47,7 +49,7 @@ func UsedValues(all map[Value]string, specs map[api.Key]api.Fields) map[Value]bo
 }
 
 // Withheld reports which values of a project only those parts use that its fork leaves out. That includes unused copies of them, such as
-// the variables that a deploy has stored.
+// the variables that a deploy has stored. A proxy's login for DNS counts even if the project no longer uses it.
 func Withheld(project, fork map[api.Key]api.Fields) map[Value]bool {
 	all := Values(project)
 	inFork, unused := UsedValues(all, fork), map[Value]string{}
@@ -57,7 +59,7 @@ func Withheld(project, fork map[api.Key]api.Fields) map[Value]bool {
 		}
 	}
 
-	contents := map[string]bool{}
+	contents := loginsForDNS(project)
 	for v, isUsed := range UsedValues(unused, project) {
 		contents[all[v]] = contents[all[v]] || isUsed
 	}
@@ -67,6 +69,22 @@ func Withheld(project, fork map[api.Key]api.Fields) map[Value]bool {
 		withheld[v] = contents[content]
 	}
 	return withheld
+}
+
+// loginsForDNS returns the contents of the secrets that an apply has copied from a project's proxy.
+func loginsForDNS(project map[api.Key]api.Fields) map[string]bool {
+	contents := map[string]bool{}
+	for key, spec := range project {
+		if key != config.Key(key.Namespace, config.Inventory) {
+			continue
+		}
+		for _, login := range site.CopiedLogins(key.Namespace, spec) {
+			for _, content := range project[login].Map(secret.Values) {
+				contents[content] = true
+			}
+		}
+	}
+	return contents
 }
 
 // SpecsOf returns the specs that some edits apply.
