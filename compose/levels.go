@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/level"
+	"starling.dev/starling/kinds/project/update"
+	"starling.dev/starling/kinds/site"
 )
 
 // fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then runs as it does in that
@@ -24,7 +27,7 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 		if !level.Lacks(m.GetStatus(), level.Latest()) || m.GetDeleting() {
 			continue
 		}
-		if err := p.refuseMisread(m); err != nil {
+		if err := cmp.Or(p.refuseMisread(m), p.refuseUnrestricted(m)); err != nil {
 			return err
 		}
 		if dropped := p.dropUnknown(m.GetStatus()); len(dropped) > 0 {
@@ -44,6 +47,24 @@ func (p *Project) refuseMisread(machine *apiv1.Object) error {
 			if level.Lacks(machine.GetStatus(), level.SinceValue(path, p.Objects[key][path])) {
 				return fmt.Errorf("%s has a variable in %s, and the peer of %s is too old to keep that out of the history; run `peer upgrade`",
 					key, path, machine.GetKey().GetName())
+			}
+		}
+	}
+	return nil
+}
+
+// refuseUnrestricted fails if the peer of a machine does not know a restriction that the files ask for.
+func (p *Project) refuseUnrestricted(machine *apiv1.Object) error {
+	for _, key := range p.Keys() {
+		f := p.Objects[key]
+		restrictions := []string{site.FieldHeaderAliases}
+		if f.String(update.Settings+".mode") != update.ModeReport {
+			restrictions = append(restrictions, update.FieldExcept)
+		}
+
+		for _, path := range restrictions {
+			if f.Has(path) && level.Lacks(machine.GetStatus(), level.Since(kinds.Catalog(), key.Kind, path)) {
+				return fmt.Errorf("%s needs %s, and the peer of %s is too old for that; run `peer upgrade`", key, path, machine.GetKey().GetName())
 			}
 		}
 	}

@@ -36,3 +36,16 @@ func TestAnOlderPeerGetsNoNewField(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOlderPeerGetsNoProjectWithoutItsRestrictions(t *testing.T) {
+	const guest = `, b: {image: a, network_mode: "service:a"}`
+	for services, want := range map[string]string{
+		`a: {image: a, x-update: {schedule: "@daily"}}` + guest:           "spec.update.except; peer upgrade",
+		`a: {image: a, pull_policy: daily}` + guest:                       "spec.update.except; no peer upgrade",
+		`a: {image: a, x-site: {hosts: [a.test], headerAliases: refuse}}`: "spec.headerAliases; peer upgrade",
+		`a: {image: a, x-site: {hosts: [a.test], headerAliases: remove}}`: "spec.headerAliases; peer upgrade",
+	} {
+		p, err := read(t, services, Options{})
+		expect(t, services, outcome(t, oneMachine{"status.version": `"1"`, level.Field: api.Int(level.Floor)}, p, err), want)
+	}
+}
