@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
+	"starling.dev/starling/internal/hostname"
 )
 
 // emailVariable holds the address for certificates.
@@ -74,9 +75,9 @@ func isOfCaddyBlock(key, _ string) bool {
 	return proxy.CaddyBlock().MatchString(block)
 }
 
-// siteKey returns the key of the site for a host.
+// siteKey returns the key of the site for a host, in any spelling.
 func siteKey(namespace, host string) api.Key {
-	return api.Key{Kind: "Site", Namespace: namespace, Name: nameOf(strings.Replace(host, "*", "any", 1))}
+	return api.Key{Kind: "Site", Namespace: namespace, Name: nameOf(strings.Replace(hostname.Canonical(host), "*", "any", 1))}
 }
 
 // labelHost records that the service's labels, or its x-site, name a host.

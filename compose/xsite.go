@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
+	"starling.dev/starling/internal/hostname"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/site"
 )
@@ -41,7 +42,8 @@ func convertSite(s *service) {
 		return
 	}
 
-	if ports := s.declaredPorts(); request.port == 0 && len(ports) > 0 {
+	ports := slices.DeleteFunc(s.declaredPorts(), s.lacksTCP)
+	if request.port == 0 && len(ports) > 0 {
 		request.port = int(slices.Min(ports))
 	}
 	if request.port == 0 && s.needsPortNumber() {
@@ -50,12 +52,37 @@ func convertSite(s *service) {
 	}
 	leadTo(request.fields, nameOf(s.in.Name)+":"+s.sitePort(request.port))
 
+	var reported []api.Problem // the hosts share all other fields, and so their problems
 	for _, address := range request.addresses {
-		if f, ok := s.siteFor(address, request); ok {
+		f, problems := s.siteFor(address, request)
+		if len(problems) == 0 {
 			s.addSite(address, f, request)
 		}
+		for _, problem := range problems {
+			if !slices.Contains(reported, problem) {
+				s.refuse(siteExtension+strings.TrimPrefix(problem.Path, "spec"), "%s", problem.Message)
+			}
+		}
+		reported = append(reported, problems...)
 	}
 	s.admitSiteToOthers(request.fields)
+}
+
+// lacksTCP reports whether the files name a port of the service only for other protocols.
+func (s *service) lacksTCP(port uint16) bool {
+	written := s.source.AllServices()[s.in.Name]
+	var protocols []string
+	for _, p := range written.Ports {
+		if p.Target == uint32(port) {
+			protocols = append(protocols, p.Protocol)
+		}
+	}
+	for _, text := range written.Expose {
+		if number, protocol, _ := strings.Cut(text, "/"); number == strconv.Itoa(int(port)) {
+			protocols = append(protocols, protocol)
+		}
+	}
+	return !slices.ContainsFunc(protocols, func(name string) bool { return name == "" || strings.EqualFold(name, "tcp") })
 }
 
 // readSite reads a host, a list of hosts, or a map with a port and the fields of a Site.
@@ -140,10 +167,10 @@ func leadTo(f api.Fields, to string) {
 	}
 }
 
-// siteFor returns the checked spec for one address, as a person would write it.
-func (s *service) siteFor(address string, request siteRequest) (f api.Fields, ok bool) {
+// siteFor returns the normalized spec for one address, as a person would write it.
+func (s *service) siteFor(address string, request siteRequest) (api.Fields, []api.Problem) {
 	scheme, host := splitAddress(address)
-	f = request.fields.Clone()
+	f := request.fields.Clone()
 	f["spec.hosts"] = api.List(host)
 
 	if canonical := f.String("spec.canonicalHost"); request.addressOf(canonical) != "" {
@@ -156,15 +183,7 @@ func (s *service) siteFor(address string, request siteRequest) (f api.Fields, ok
 	if scheme != "http" && !hasCertificate && s.acmeEmail() != "" {
 		f[fieldEmail] = api.Str(s.acmeEmail())
 	}
-
-	f, problems := kinds.Catalog().Normalize("Site", f)
-	for _, problem := range problems {
-		setting := siteExtension + strings.TrimPrefix(problem.Path, "spec")
-		if !slices.ContainsFunc(s.errs, func(err error) bool { return strings.HasPrefix(err.Error(), s.path+"."+setting+": ") }) {
-			s.refuse(setting, "%s", problem.Message)
-		}
-	}
-	return f, len(problems) == 0
+	return kinds.Catalog().Normalize("Site", f)
 }
 
 // splitAddress returns the scheme, which may be empty, and the host.
@@ -177,10 +196,10 @@ func splitAddress(address string) (scheme, host string) {
 	return "", address
 }
 
-// addressOf returns the address with a host, or "".
+// addressOf returns the address with a host in any spelling, or "".
 func (r siteRequest) addressOf(host string) string {
 	for _, address := range r.addresses {
-		if _, own := splitAddress(address); strings.EqualFold(own, host) {
+		if _, own := splitAddress(address); hostname.Canonical(own) == hostname.Canonical(host) {
 			return address
 		}
 	}

@@ -16,6 +16,9 @@ func TestTheExtensionGivesAServiceItsSite(t *testing.T) {
 	for _, c := range []struct{ settings, variable, want string }{
 		{"x-site: a.test", "", `hosts=["a.test"]; /.to="web:exposed-web"; /.noTimeout=true; no tls; no services.`},
 		{"x-site: [b.test, A.test], expose: [90, 80]", emailLine, `/.to="web:p80"; acme.email="a@a.test"`},
+		{"x-site: a.test, ports: ['53:53/udp', '90:90'], expose: [70/udp]", "", `/.to="web:p90"`},
+		{"x-site: a.test, ports: ['53:53/udp', '90:90'], expose: [53/tcp]", "", `/.to="web:p53"`},
+		{"x-site: a.test, ports: ['53:53/udp']", "", `/.to="web:exposed-web"`},
 		{"x-site: http://a.test", emailLine, "/.to; no tls"},
 		{"x-site: {hosts: a.test, port: $V, timeout: 5s}", "V=81", `/.to="web:p81"; /.timeout="5s"; no noTimeout`},
 		{"x-site: {hosts: [a.test], compress: $V, maxBody: 1Mi}", "V=true", `compress=true; maxBody="1Mi"`},
@@ -46,10 +49,33 @@ func TestTheExtensionGivesAServiceItsSite(t *testing.T) {
 		{"x-site: {hosts: [a.test], headers: {request: {A: $API_SECRET}}}", "API_SECRET=a-very-long-token", "would show every viewer"},
 		{"x-site: a.test, network_mode: host", "", "the service's port is unknown"},
 		{"x-site: a.test, labels: {" + ruleLabel + "}", "", "name a.test more than once"},
+		{"x-site: bücher.test}, other: {image: a, x-site: xn--bcher-kva.test", "", "in other and web"},
 		{"x-site: a.test}, other: {image: a, x-site: a.test", "", "in other and web"},
 	} {
 		p, err := read(t, "web: {image: a, "+c.settings+"}", Options{Environment: strings.Fields(c.variable)})
 		expect(t, c.settings, outcome(t, byKind{}, p, err), c.want)
+	}
+}
+
+func TestEachFaultOfTheExtensionIsReportedOnce(t *testing.T) {
+	_, err := read(t, "web: {image: a, x-site: {hosts: [a.test/a, b.test/b], retries: 99}}", Options{})
+	for _, part := range []string{"a.test/a", "b.test/b", "x-site.retries"} {
+		if err == nil || strings.Count(err.Error(), part) != 1 {
+			t.Errorf("got %v, want %s once", err, part)
+		}
+	}
+}
+
+func TestTheExtensionTakesInternationalHosts(t *testing.T) {
+	p := converts(t, "web: {image: a, x-site: {hosts: [Bücher.test, bächer.test, 日本.test], canonicalHost: xn--bcher-kva.test}}", nil)
+	for _, host := range []string{"xn--bcher-kva.test", "xn--bcher-gra.test", "xn--wgv71a.test"} {
+		f, want := p.Objects[siteKey("p", host)], "http://xn--bcher-kva.test"
+		if want == "http://"+host {
+			want = ""
+		}
+		if f["spec.hosts"] != api.List(host) || f.String("spec.redirects.canonical.to") != want {
+			t.Errorf("the site of %s is %v, want the redirect %q", host, f, want)
+		}
 	}
 }
 
@@ -111,6 +137,8 @@ func TestTheSiteOfTheExtensionMeetsTheChecksOfLabels(t *testing.T) {
 	wildcard := `, b: {image: a, expose: [80], labels: {traefik.http.routers.b.rule: 'Host("*.test") && PathPrefix("/admin")',
   traefik.http.routers.b.middlewares: m, ` + middlewares + "m.ipallowlist.sourcerange: 10.0.0.0/8}}"
 	expect(t, "a wildcard's guard", apply(byKind{}, open+wildcard, Options{}), "guards a.test/admin")
+	international := "a: {image: a, x-site: a.bücher.test}" + strings.Replace(wildcard, "*.test", "*.xn--bcher-kva.test", 1)
+	expect(t, "that guard in another spelling", apply(byKind{}, international, Options{}), "guards a.bücher.test/admin")
 }
 
 func TestASiteOfAServiceThatIsNotSelectedStays(t *testing.T) {
