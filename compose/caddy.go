@@ -65,7 +65,7 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 	for _, address := range proxy.List(labels[site]) {
 		name, plain := strings.CutPrefix(strings.TrimPrefix(address, "https://"), "http://")
 		at := servedHost{service: s.in.Name, host: strings.ToLower(name), setting: "labels." + site}
-		s.route(claim{servedHost: at, path: options.path(), port: port, pool: caddyPool}, options, !plain)
+		s.route(claim{servedHost: at, path: options.path(), port: port, pool: caddyPool(labels, at.host)}, options, !plain)
 		s.carry(at, s.proxies.ofCaddy.Front(proxy.Settings(labels).Below(site)))
 		s.closeLostBlocks(site, name)
 	}

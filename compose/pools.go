@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
@@ -13,15 +14,24 @@ import (
 // A proxy spreads a route's requests over the containers of several services: Traefik if they declare the same service, and Caddy if they
 // have the same address. Here such services are a pool, and the route is split among them.
 
-// caddyPool is the pool of all blocks of Caddy for one address.
-const caddyPool = "caddy"
+// caddyPool returns the pool of a service's blocks for a host: the scheme by which its site would serve them.
+func caddyPool(labels map[string]string, host string) string {
+	for _, block := range caddyBlocks(labels) {
+		for _, address := range proxy.List(labels[block]) {
+			if proxy.CaddyHost(address) == host && !strings.HasPrefix(address, "http://") {
+				return "https"
+			}
+		}
+	}
+	return "http"
+}
 
 // claim says that a label sends the requests for a path of a host to a port of its service.
 type claim struct {
 	servedHost
 	path string
 	port int
-	// pool names the service in Traefik, or is caddyPool.
+	// pool names the service in Traefik, or comes from caddyPool.
 	pool string
 }
 
@@ -106,7 +116,7 @@ func (p *conversion) split(claims []claim) {
 		switch {
 		case c.pool != first.pool:
 			p.lose(first.servedHost, fmt.Sprintf("the labels of service %s ask for the same requests; "+
-				"give each its own host or path, or let both declare the same service of Traefik", c.service))
+				"give each its own host or path, or give both the same service in Traefik or the same scheme in Caddy", c.service))
 			return
 		case c.port != first.port || c.port == 0:
 			p.lose(first.servedHost, fmt.Sprintf("it shares its requests with service %s; name the same port for both", c.service))

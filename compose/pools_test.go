@@ -14,12 +14,16 @@ func TestServicesThatShareARouteGetItsRequestsOrAreRefused(t *testing.T) {
 		caddy      = `caddy: "http://a.test", caddy.reverse_proxy: "{{upstreams 80}}"`
 	)
 	expand := strings.NewReplacer("R.", "traefik.http.routers.", "S.", traefikServices)
+	addressed := func(addresses string) string { return strings.Replace(caddy, "http://a.test", addresses, 1) }
 
 	for _, c := range []struct{ blue, green, want string }{
 		{rule + port, rule + port, `to="blue:p80"; split.green=75; no services.`},
 		{rule + port, port, `to="blue:p80"; split.green=75`},
 		{port, rule + port, `to="green:p80"; split.blue=25`},
 		{caddy, caddy, `to="blue:p80"; split.green=75`},
+		{caddy, addressed("https://a.test"), "ask for the same requests"},
+		{addressed("http://a.test, a.test"), caddy, "ask for the same requests"},
+		{addressed("http://a.test, a.test"), addressed("https://a.test"), "split.green=75"},
 		{rule + port, rule + port + "traefik.enable: false", `to="blue:p80"; no split`},
 		{rule + port, rule + "S.a.loadbalancer.server.port: 81", "name the same port"},
 		{rule + port, rule + port + "S.a.loadbalancer.server.scheme: https", "with other settings"},
@@ -31,7 +35,7 @@ func TestServicesThatShareARouteGetItsRequestsOrAreRefused(t *testing.T) {
 		{rule + port + "S.a.loadbalancer.passhostheader: false", "", "passhostheader=false"},
 	} {
 		services := fmt.Sprintf("blue: {image: a, labels: {%s}}, green: {image: a, scale: 3, labels: {%s}}", c.blue, c.green)
-		p, err := read(t, expand.Replace(services), Options{})
+		p, err := read(t, expand.Replace(services), Options{Environment: []string{emailLine}})
 		got := outcome(t, byKind{}, p, err)
 		expect(t, services, got, c.want)
 
