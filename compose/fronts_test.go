@@ -52,7 +52,11 @@ func TestASiteHasTheSettingsOfItsEntryPointsOrIsRefused(t *testing.T) {
 
 	for _, c := range []struct{ flags, labels, want string }{
 		{balancer, "", `proxyProtocol=true; trustedProxies=["10.0.0.0/24"]`},
-		{balancer + onBoth("forwardedHeaders.trustedIPs=10.0.0.5"), admin, `trustedProxies=["10.0.0.0/24"]; admin.allow`},
+		{balancer, admin, `trustedProxies=["10.0.0.0/24"]; admin.allow`},
+		{balancer + onBoth("forwardedHeaders.trustedIPs=10.0.0.5"), "", `trustedProxies=["10.0.0.0/24"]`},
+		{balancer + onBoth("forwardedHeaders.trustedIPs=10.0.0.5"), admin, "admits requests by their sender"},
+		{cdn + onBoth("proxyProtocol.trustedIPs=192.0.2.0/24"), admin, `trustedProxies=["192.0.2.0/24"]; admin.allow; no believes`},
+		{onBoth("proxyProtocol.trustedIPs=10.0.0.5,0.0.0.0/0"), "", "proxyprotocol.trustedips=0.0.0.0/0"},
 		{balancer + cdn, "", `trustedProxies=["10.0.0.0/24","192.0.2.0/24"]`},
 		{"E.websecure.proxyProtocol.trustedIPs=10.0.0.5", "", "differ in proxyProtocol"},
 		{onBoth("proxyProtocol.insecure"), "", "proxyprotocol.insecure"},
@@ -62,7 +66,7 @@ func TestASiteHasTheSettingsOfItsEntryPointsOrIsRefused(t *testing.T) {
 		{"E.web.forwardedHeaders.insecure", "", `trustedProxies=["0.0.0.0/0","::/0"]`},
 		{"E.web.forwardedHeaders.insecure", "R.a.middlewares=office", "admits requests by their sender"},
 		{cdn, admin, "admits requests by their sender"},
-		{cdn, "R.a.middlewares=office", "/.allow; no trustedProxies"},
+		{cdn, "R.a.middlewares=office", "/.allow; no trustedProxies=; believes no forwarded headers"},
 		{cdn, login, "trustForwardHeader=true"},
 		{cdn, login + "; M.m.forwardauth.trustForwardHeader=true", "trustedProxies; auth.forward"},
 		{"E.web.http.underscoreHeadersStrategy=delete", "", `headerAliases="remove"`},
@@ -100,7 +104,10 @@ func withChallenge(labels, provider, variables string) map[string]string {
 		`image: traefik, volumes: ["./token:/token"], environment: {`+variables+"},", 1))
 }
 
-const resolverLabel = "traefik.http.routers.a.tls.certresolver: "
+const (
+	resolverLabel = "traefik.http.routers.a.tls.certresolver: "
+	otherRouter   = `traefik.http.routers.b.rule: 'Host("b.test")', traefik.http.routers.b.tls.certresolver: le`
+)
 
 func TestASiteProvesItsHostAsTraefikDoesOrIsRefused(t *testing.T) {
 	const token = "CF_DNS_API_TOKEN: a-token"
@@ -111,7 +118,7 @@ func TestASiteProvesItsHostAsTraefikDoesOrIsRefused(t *testing.T) {
 		{resolverLabel + "le", "cloudflare", "CF_API_KEY: key", "lack a token"},
 		{resolverLabel + "le", "cloudflare", token + ", CF_ZONE_API_TOKEN: other", "lack a token"},
 		{resolverLabel + "web", "cloudflare", token, "acme.email; no dns"},
-		{"traefik.http.routers.a.tls: true", "cloudflare", token, "dns.provider"},
+		{"traefik.http.routers.a.tls: true, " + otherRouter, "cloudflare", token, "dns.provider"},
 		{"", "route53", "", "to=; no tls"},
 		{resolverLabel + "le", "route53", "", "uses the provider route53"},
 		{
@@ -145,6 +152,7 @@ func TestASiteHasTheSettingsOfCaddyOrIsRefused(t *testing.T) {
 		{"", "caddy.servers.trusted_proxies: static private_ranges, caddy.servers.client_ip_headers: A", `"172.16.0.0/12"`},
 		{"caddy.reverse_proxy.trusted_proxies: 192.0.2.1", "", `trustedProxies=["192.0.2.1"]`},
 		{"", "caddy.servers.trusted_proxies: cloudflare", "trusted_proxies cloudflare"},
+		{"", "caddy.servers.expected_underscore_headers: api_key", "to=; no headerAliases"},
 		{"", "caddy.servers.new: a", "new of Caddy's servers"},
 		{"caddy.tls.dns: 'cloudflare {env.MAIL}', caddy.tls.resolvers: 192.0.2.1", "", `token="caddy@a.test"; resolvers=["192.0.2.1"]`},
 		{"caddy.tls.dns: cloudflare, caddy.tls.dns.api_token: a-token", "", `token="a-token"`},

@@ -107,8 +107,10 @@ func lineOf(key api.Key) string { return key.Kind + "/" + key.Name }
 func (p *Project) settle(
 	ctx context.Context, c Cluster, applied []string, sources inputs, prune bool,
 ) (lines []string, gone []api.Key, err error) {
-	for _, key := range slices.DeleteFunc(p.Keys(), holdsData) {
-		lines = append(lines, lineOf(key))
+	for _, key := range p.Keys() {
+		if !holdsData(key) || p.isCopiedLogin(key) {
+			lines = append(lines, lineOf(key))
+		}
 	}
 
 	w := withdrawal{Project: p, inputs: sources, staying: map[api.Key]api.Fields{}}
@@ -127,7 +129,7 @@ func (p *Project) settle(
 		}
 
 		lines = append(lines, line)
-		if p.isReplaced(key, o.GetFields()) || (prune && !slices.Contains(p.dormant, key)) {
+		if p.isReplaced(key, o.GetFields()) || (prune && !holdsData(key) && !slices.Contains(p.dormant, key)) {
 			w.gone = append(w.gone, key)
 		} else {
 			w.staying[key] = o.GetFields()
@@ -209,11 +211,12 @@ func (p *Project) keepVolumes(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// Applied returns the existing objects that came from any version of the files, except those that hold data and those
-// of the services that are left out.
+// Applied returns the existing objects that came from any version of the files, except those of the services that are left out.
+// Of those that hold data, it returns only the copies of logins for DNS.
 func (p *Project) Applied(ctx context.Context, c Cluster) ([]api.Key, error) {
 	empty := Project{Namespace: p.Namespace, Objects: map[api.Key]api.Fields{}, proxyProject: new("")}
 	keys, err := empty.Track(ctx, c, true)
+	keys = append(keys, site.CopiedLogins(p.Namespace, empty.Objects[config.Key(p.Namespace, inventory)])...)
 	if rest := slices.DeleteFunc(slices.Clone(keys), func(k api.Key) bool { return slices.Contains(p.spared, k) }); len(rest) < len(keys) {
 		return rest, err // the inventory stays with them
 	}

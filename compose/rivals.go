@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +21,19 @@ import (
 // servedHost is a host that a setting of a service gives a site.
 type servedHost struct {
 	service, host, setting string
-	// lost is like [proxy.Front.Lost], and login like [proxy.Challenge.Login].
-	lost  string
-	login map[string]string
+	// lost is like [proxy.Front.Lost].
+	lost string
+	// hasLogin means that the site's DNS challenge needs a secret. lacking names a value of it that the files lack, or is "".
+	hasLogin bool
+	lacking  string
 }
 
 func (s servedHost) place() string { return "services." + s.service + "." + s.setting }
+
+// omit reports a part of the setting that has no effect.
+func (s servedHost) omit(p *conversion, format string, args ...any) {
+	place{p, "services." + s.service}.omit(s.setting, format, args...)
+}
 
 // yieldSites leaves out the sites that have a rival, unless an earlier apply has given them their host. applied has the lines of the
 // project's inventory. It returns them without those of written sites that stand in for labels, so that none is pruned.
@@ -84,7 +92,7 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 			applied = slices.DeleteFunc(applied, func(line string) bool { return line == lineOf(key) })
 		}
 	}
-	return applied, p.completeSites(ctx, c)
+	return applied, cmp.Or(p.refuseLostSettings(), p.settleLogins(ctx, c))
 }
 
 // rivalOf returns a site that has the name of the host's site, or names the host, or is written and gets its requests. It returns the

@@ -193,7 +193,7 @@ func (r traefikRouter) serve(options *routeOptions, port int, tls bool) {
 	}
 }
 
-// claim returns that of the router for a host.
+// claim returns the router's claim to the requests for a host.
 func (r traefikRouter) claim(host string, options *routeOptions, port int) claim {
 	at := servedHost{service: r.service.in.Name, host: host, setting: "labels." + r.name}
 	return claim{servedHost: at, path: options.path(), port: port, pool: r.poolOf(r.name)}

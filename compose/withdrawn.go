@@ -28,20 +28,22 @@ type withdrawal struct {
 }
 
 // withdraw takes the routes and Allows that have left the files out of the staying objects. Sites come first, since one that stays may
-// need an Allow.
+// need an Allow or a login.
 func (w *withdrawal) withdraw(ctx context.Context, c Cluster) error {
-	var allows []api.Key
+	var allows, logins []api.Key
 	for _, key := range slices.SortedFunc(maps.Keys(w.staying), api.Key.Compare) {
 		switch {
 		case site.Is(key):
 			w.withdrawRoutes(key)
 		case allow.Is(key):
 			allows = append(allows, key)
+		case secret.Is(key):
+			logins = append(logins, key)
 		case key == config.Key(w.Namespace, key.Name) && !slices.Contains(w.dormant, key):
 			w.noteSuccessor(key)
 		}
 	}
-	if len(allows) == 0 {
+	if len(allows)+len(logins) == 0 {
 		return nil
 	}
 
@@ -50,6 +52,9 @@ func (w *withdrawal) withdraw(ctx context.Context, c Cluster) error {
 		return err
 	}
 	sites = w.withBeside(w.withoutConverted(sites))
+	for _, key := range logins {
+		w.noteUnusedLogin(key, sites)
+	}
 	for _, key := range allows {
 		earlier, isRecorded := w.inputs[lineOf(key)]
 		isRead := !slices.Contains(w.dormant, key) && (!isRecorded || w.input.covers(earlier))

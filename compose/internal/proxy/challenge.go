@@ -5,29 +5,74 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/host"
 )
 
 // A site uses Let's Encrypt, which the person chooses with the address for certificates. So of a resolver of Traefik, only its challenge
 // counts. The settings about propagation can't matter, since a site waits until the zone's name servers have its record.
 
-// challenge returns the DNS challenge of a resolver. A router without one gets a certificate that the proxy has for others, such as a
-// wildcard, so any resolver with such a challenge counts for it.
-func (t *Traefik) challenge(resolver string) Challenge {
-	names := []string{strings.ToLower(resolver)}
-	if resolver == "" {
-		names = t.static.Names("certificatesresolvers")
-	}
-	section := func(name string) string { return "certificatesresolvers." + name + ".acme.dnschallenge" }
-	i := slices.IndexFunc(names, func(name string) bool { return t.static.Enabled(section(name)) })
-	if i < 0 {
-		return Challenge{}
+// Settings of a router, an entry point or a store of certificates.
+var (
+	resolverSetting = lazy.Regexp(`(?i)\.(tls\.cert|defaultgeneratedcert\.)resolver$`)
+	domainSetting   = lazy.Regexp(`(?i)\.(tls\.domains|defaultgeneratedcert\.domain)`)
+)
+
+// challenge returns the DNS challenge of a resolver, for a router to a container. A router without a resolver gets a certificate that
+// the proxy has for others, such as a wildcard, so any resolver in use counts for it.
+func (t *Traefik) challenge(resolver string, to Container) Challenge {
+	names, wildcards := t.orders(to)
+	if resolver != "" {
+		names = []string{strings.ToLower(resolver)}
 	}
 
-	settings := t.static.Below(section(names[i]))
-	c := t.container.legoChallenge(settings["provider"])
-	c.Resolvers = List(settings["resolvers"])
-	return c
+	var fallback Challenge
+	for _, name := range names {
+		acme := t.static.Below("certificatesresolvers." + name + ".acme")
+		provider := acme["dnschallenge.provider"]
+		if provider == "" || !acme.Enabled("dnschallenge") {
+			continue
+		}
+
+		c := t.container.legoChallenge(provider)
+		c.Resolvers = List(acme["dnschallenge.resolvers"])
+		if !acme.Enabled("tlschallenge") && acme["httpchallenge.entrypoint"] == "" {
+			return c
+		}
+		fallback = c
+		fallback.isFallback, fallback.wildcards = true, wildcards
+	}
+	return fallback
+}
+
+// orders returns the resolvers that anything names, sorted, and the wildcards among the domains of certificates. It reads the proxy's
+// settings, and the labels in its project and in that of a container.
+func (t *Traefik) orders(to Container) (resolvers, wildcards []string) {
+	sources := []Settings{t.static, t.Files}
+	for _, c := range []Container{t.container, to} {
+		if c.Project == nil {
+			continue
+		}
+		for _, s := range c.Project.AllServices() {
+			sources = append(sources, Settings(s.Labels))
+			if s.Deploy != nil {
+				sources = append(sources, Settings(s.Deploy.Labels))
+			}
+		}
+	}
+
+	for _, settings := range sources {
+		for key, value := range settings {
+			switch {
+			case resolverSetting().MatchString(key):
+				resolvers = append(resolvers, strings.ToLower(value))
+			case domainSetting().MatchString(key):
+				wildcards = append(wildcards, List(value)...)
+			}
+		}
+	}
+	slices.Sort(resolvers)
+	return resolvers, slices.DeleteFunc(wildcards, func(domain string) bool { return !strings.HasPrefix(domain, "*.") })
 }
 
 // legoChallenge reads the variables of a provider of lego, the library with which Traefik orders certificates.

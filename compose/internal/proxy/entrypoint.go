@@ -81,6 +81,11 @@ func (t *Traefik) takeFront(name string, s Settings) Front {
 	if IsTrue(s.take("proxyprotocol.insecure")) { // a site would also believe the X-Forwarded-For of every visitor
 		lose("proxyprotocol.insecure", "list the balancer's addresses in trustedIPs instead")
 	}
+	for _, balancer := range f.Balancers {
+		if strings.HasSuffix(balancer, "/0") { // which means the same
+			lose("proxyprotocol.trustedips="+balancer, "list the balancer's addresses instead")
+		}
+	}
 	if s.take("forwardedheaders.connection") != "" {
 		lose("forwardedheaders.connection", "remove it")
 	}

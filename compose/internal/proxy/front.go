@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Front holds the settings that a proxy applies to a host, whatever the route.
@@ -35,6 +36,16 @@ type Challenge struct {
 	Login map[string]string
 	// Lost is like [Front.Lost], for a site that orders a certificate.
 	Lost string
+
+	// isFallback means that the proxy prefers a challenge at a port. It then needs DNS only for wildcards, such as those that it orders.
+	isFallback bool
+	wildcards  []string
+}
+
+// Proves reports whether the proxy's certificate for a host depends on the challenge.
+func (c Challenge) Proves(host string) bool {
+	coversHost := func(wildcard string) bool { return covers(wildcard, host) }
+	return !c.isFallback || strings.HasPrefix(host, "*") || slices.ContainsFunc(c.wildcards, coversHost)
 }
 
 // lostChallenge returns a challenge that no site can meet, given the part that has no counterpart.

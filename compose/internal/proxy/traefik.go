@@ -114,7 +114,9 @@ func (t *Traefik) Access(router Settings, to Container) Access {
 	}
 	a.Restricted = a.Closed != ""
 	a.Front.Lost = cmp.Or(a.Front.Lost, t.lostForAll())
-	a.Front.Challenge = t.challenge(resolver)
+	if router.Enabled("tls") || a.SomeTLS {
+		a.Front.Challenge = t.challenge(resolver, to)
+	}
 
 	if !t.Reaches(to) {
 		a.Closed = fmt.Sprintf("service %s shares no network with it", t.Name())
