@@ -41,7 +41,7 @@ func TestASiteTakesADNSChallengeOnlyWhereTraefikUsesIt(t *testing.T) {
 		{foreign + byHTTP, withResolver + "; R.a.tls.domains[0].main=*.test", refused},
 		{foreign + byHTTP, withResolver + "; R.a.tls.domains[0].sans=*.other", byPort},
 		{atCloudflare + byHTTP, withResolver + "; R.a.tls.domains[0].sans=b.test,*.test", "dns.provider"},
-		{atCloudflare + byHTTP, withResolver + "; R.b.rule=Host('*.other'); R.b.tls.certresolver=le", byPort}, // which needs DNS
+		{atCloudflare + byHTTP, withResolver + "; R.b.rule=Host('*.other'); R.b.tls.certresolver=le", byPort}, // b has DNS
 		{foreign, withTLS, byPort},
 		{foreign + other + " E.websecure.http.tls.certResolver=other", withTLS, byPort},
 		{foreign + " E.websecure.http.tls.certResolver=le", withTLS, refused},

@@ -57,7 +57,7 @@ func (s Site) originOf(r *http.Request, sender netip.Addr, header proxyHeader) o
 	return o
 }
 
-// sourceOf returns the address by which limits count a request: that of the client, as far as listed proxies vouch for it. A range of
+// sourceOf returns the address by which limits count a request: that of the client, as far as listed proxies report it. A range of
 // all addresses lists none, since a visitor could then choose a new address for each request.
 func (s Site) sourceOf(sender netip.Addr, o origin) netip.Addr {
 	for _, hop := range append([]netip.Addr{sender}, o.proxies...) {

@@ -167,7 +167,9 @@ func (h *handler) serveFiltered(w *logged, r *http.Request, v visit, source neti
 		h.serve(w, r, v)
 	}
 	fromPod := v.caller != nil || h.cluster.Contains(source)
-	about := filter.Visit{Site: v.site.Name, Client: v.client, Source: source, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: v.errorPage}
+	about := filter.Visit{
+		Site: v.site.Name, Client: v.client, Source: source, FromPod: fromPod, Began: began, Ask: ask, ErrorPage: v.errorPage,
+	}
 	h.filters.Serve(w, r, v.route.Options, about, pass)
 	limited := v.route.Options.RateLimit != nil && w.entry.Status == http.StatusTooManyRequests
 	if passed || limited { // a flood must neither raise an alarm, nor hide failures among its requests

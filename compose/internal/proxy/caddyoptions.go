@@ -16,7 +16,7 @@ var (
 		`timeouts|keepalive_\w+|max_header_size|protocols|enable_full_duplex|0rtt`, // they tune the server, and a site has its own limits
 		`name|metrics|trace|log_credentials`,                                       // they concern the proxy's own records
 		`client_ip_headers|trusted_proxies_(strict|unix)`,                          // they feed client_ip, which no converted directive reads
-		`expected_(underscore|dot)_headers`,                                        // a site passes all such headers on, except the aliases of its own
+		`expected_(underscore|dot)_headers`,                                        // a site drops only the aliases of its own headers
 		`strict_sni_host`,                                                          // it protects client certificates, whose hosts get no site
 	}, "|") + `)$`)
 	carriedOption = lazy.Regexp(`\b(trusted_proxies|acme_dns)\b`)
