@@ -148,7 +148,9 @@ func (p *Project) settle(
 // isReplaced reports whether an object must go although the files may still name its service, and notes the reason.
 func (p *Project) isReplaced(key api.Key, deployed api.Fields) bool {
 	switch {
-	case p.superseded[key] != api.Key{}: // it would run twice, on the same data
+	case site.Is(key) && p.Objects[p.superseded[key]] != nil:
+		p.note("%s is deleted, since %s now serves its host", key, p.superseded[key])
+	case !site.Is(key) && p.superseded[key] != api.Key{}: // it would run twice, on the same data
 		p.noteSuperseded(key, deployed)
 	case p.Objects[otherWorkload(key)] != nil:
 		p.note("%s is deleted, since its service now runs as %s", key, otherWorkload(key))

@@ -59,6 +59,7 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 
 		// A live site has its host, and only a Site that comes with the files, or from the source of a fork, can take that.
 		sites := maps.Clone(deployed)
+		p.supersedeRenamed(s, sites, applied)
 		isLive := sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) && !p.isBeside(key)
 		if isLive {
 			clear(sites)
@@ -93,6 +94,19 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 		}
 	}
 	return applied, cmp.Or(p.refuseLostSettings(), p.settleLogins(ctx, c))
+}
+
+// supersedeRenamed takes the project's own site for a host out of some deployed ones, if that has another name than it would get today.
+// The name of an international host once depended on its spelling.
+func (p *Project) supersedeRenamed(s servedHost, sites map[api.Key]api.Fields, applied []string) {
+	former := nameOf(strings.Replace(hostname.Unicode(hostname.Canonical(s.host)), "*", "any", 1))
+	for key, f := range sites {
+		isOwn := key.Namespace == p.Namespace && slices.Contains(applied, lineOf(key)) && !isHandWritten(f) && !p.isBeside(key)
+		if isOwn && key.Name == former && p.Objects[key] == nil && namesHost(f, s.host) {
+			p.superseded[key] = siteKey(p.Namespace, s.host)
+			delete(sites, key)
+		}
+	}
 }
 
 // rivalOf returns a site that has the name of the host's site, or names the host, or is written and gets its requests. It returns the

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
 )
 
 // plus returns a copy of some fields with a further one.
@@ -149,5 +150,22 @@ func TestASiteInTheSameApplyDisplacesTheLiveSiteOfLabels(t *testing.T) {
 		if (err != nil) != refused || isDisplaced == refused {
 			t.Errorf("%s: got %v, and %v deleted; want a refusal: %t", services, err, gone, refused)
 		}
+	}
+}
+
+func TestTheSiteOfAnInternationalHostReplacesItsFormerName(t *testing.T) {
+	labels := strings.ReplaceAll(caddyRoute, "a.test", "bücher.test")
+	now, former := siteKey("wiki", "bücher.test"), api.Key{Kind: "Site", Namespace: "wiki", Name: "b-cher-test"}
+	h := homelab{objects: map[api.Key]api.Fields{}}
+	if _, err := h.applyLabels(t, "wiki", labels); err != nil {
+		t.Fatal(err)
+	}
+	h.objects[former] = h.objects[now]
+	delete(h.objects, now)
+	h.objects[config.Key("wiki", inventory)] = api.Fields{inventoryField: api.Str(lineOf(former))}
+
+	p, err := h.applyLabels(t, "wiki", labels)
+	if err != nil || p.Objects[now] == nil || !strings.Contains(strings.Join(p.Notes, " "), former.String()+" is deleted") {
+		t.Errorf("got %v; left out %q, with the notes %q", err, p.Omitted, p.Notes)
 	}
 }

@@ -268,12 +268,12 @@ func isOfOption(path, name string) bool { return path == "spec."+name || api.Bel
 // redirectTo returns a site that is reached like another, and redirects all requests to an address.
 func redirectTo(f api.Fields, address string, isSecure bool) api.Fields {
 	scheme, host := splitAddress(address)
-	if scheme == "" && isSecure {
-		scheme = "https"
+	to := "//" + host // a proxy in front may have ended TLS
+	if isSecure || scheme == "https" {
+		to = cmp.Or(scheme, "https") + ":" + to
 	}
 
 	const at = "spec.redirects.canonical"
-	to := cmp.Or(scheme, "http") + "://" + host
 	redirecting := api.Fields{at + ".path": api.Str("/"), at + ".to": api.Str(to), at + ".permanent": "true"}
 	for path, value := range f {
 		isKept := func(name string) bool { return isOfOption(path, name) }

@@ -69,8 +69,8 @@ func TestEachFaultOfTheExtensionIsReportedOnce(t *testing.T) {
 func TestTheExtensionTakesInternationalHosts(t *testing.T) {
 	p := converts(t, "web: {image: a, x-site: {hosts: [Bücher.test, bächer.test, 日本.test], canonicalHost: xn--bcher-kva.test}}", nil)
 	for _, host := range []string{"xn--bcher-kva.test", "xn--bcher-gra.test", "xn--wgv71a.test"} {
-		f, want := p.Objects[siteKey("p", host)], "http://xn--bcher-kva.test"
-		if want == "http://"+host {
+		f, want := p.Objects[siteKey("p", host)], "//xn--bcher-kva.test"
+		if want == "//"+host {
 			want = ""
 		}
 		if f["spec.hosts"] != api.List(host) || f.String("spec.redirects.canonical.to") != want {

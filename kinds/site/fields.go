@@ -38,7 +38,8 @@ func optionFields() []api.Field {
 		{Path: groupRedirects + ".*.path", Type: api.TypeString, Required: true,
 			Doc: "The redirect applies to requests whose path begins with these segments, unless a route or redirect has a longer match."},
 		{Path: groupRedirects + ".*.to", Type: api.TypeString, Required: true, Spell: spellURL,
-			Doc: "The URL or path to which visitors are sent. The rest of their path and their query are added."},
+			Doc: "The URL or path to which visitors are sent. The rest of their path and their query are added. " +
+				"With //example.com, they keep their scheme."},
 		{Path: groupRedirects + ".*.permanent", Type: api.TypeBool,
 			Doc: "Whether the redirect has the status 308, which browsers remember, and not 307."},
 		{Path: "spec.routes.*.stripPath", Type: api.TypeBool,

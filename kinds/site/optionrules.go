@@ -167,7 +167,7 @@ func redirectRules(f api.Fields, at string, add api.Report) {
 
 	to := f.String(path)
 	u, err := url.Parse(to)
-	absolute := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	absolute := err == nil && slices.Contains([]string{"http", "https", ""}, u.Scheme) && u.Host != ""
 	local := err == nil && strings.HasPrefix(to, "/") && !strings.HasPrefix(to, "//")
 	switch {
 	case (!absolute && !local) || !isPlain(to):

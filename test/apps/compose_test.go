@@ -44,8 +44,8 @@ type bench struct {
 // it raises its soft limit of open files.
 func TestComposeAgainstDocker(t *testing.T) {
 	dir := filepath.Join(cache, "compose")
-	shell(t, t.TempDir(), `[ -x "$DIR/bin/docker-compose" ] || micromamba create -q -y -p "$DIR" --override-channels -c conda-forge docker-compose`,
-		"DIR="+dir)
+	const install = `micromamba create -q -y -p "$DIR" --override-channels -c conda-forge docker-compose`
+	shell(t, t.TempDir(), `[ -x "$DIR/bin/docker-compose" ] || `+install, "DIR="+dir)
 	_, image := dockertest.Witness(t)
 	idle := make(chan bench, benches)
 	for n := range benches {
