@@ -48,6 +48,9 @@ func (s *service) networkMode() {
 		s.in.Ports, s.in.Expose = nil, nil // Docker ignores them, too
 	}
 	accept(&s.in.NetworkMode, "default")
+	if s.in.Extensions[lostPreStart] != nil {
+		s.omit("pre_start", "a hook can't use the network of another service; run its command in the entrypoint of %s", s.in.Name)
+	}
 	if !s.guest {
 		return
 	}

@@ -24,6 +24,9 @@ const (
 	initOf     = "x-starling-init-of"
 )
 
+// lostPreStart is the extension of a service whose hooks are left out. See [needsOtherNetwork].
+const lostPreStart = "x-starling-lost-pre-start"
+
 // podSettings lists the settings that an init container shares with its service.
 var podSettings = []string{
 	"dns", "dns_opt", "dns_search", "domainname", "extra_hosts", "hostname", "label_file", "labels", "mac_address", "network_mode",
@@ -42,6 +45,10 @@ func (p *conversion) expandPreStarts(project string, services map[string]any) er
 		if deploy, _ := owner["deploy"].(settings); fmt.Sprint(owner["scale"]) == "0" || fmt.Sprint(deploy["replicas"]) == "0" {
 			continue // nothing starts
 		}
+		if needsOtherNetwork(owner, hooks) {
+			owner[lostPreStart] = true
+			continue
+		}
 
 		at, followsInit := place{p, "services." + name}, false
 		for i, h := range hooks {
@@ -56,6 +63,10 @@ func (p *conversion) expandPreStarts(project string, services map[string]any) er
 				return fmt.Errorf("services.%s.pre_start: the hooks with per_replica run after the others; write them last", name)
 			}
 			followsInit = isInit
+			if isInit && becomesSidecar(services, name) {
+				at.omit("pre_start.per_replica", "a service in the pod of %s waits for its health, so the hook runs once, as a job", name)
+				isInit = false
+			}
 
 			if isInit {
 				sharePod(at, hook, owner)
@@ -73,6 +84,41 @@ func (p *conversion) expandPreStarts(project string, services map[string]any) er
 	return nil
 }
 
+// networkOwner returns the service in the network_mode of a service or a hook, or "".
+func networkOwner(s any) string {
+	all, _ := s.(settings)
+	mode, _ := all["network_mode"].(string)
+	if name, shares := strings.CutPrefix(mode, types.ServicePrefix); shares {
+		return name
+	}
+	return ""
+}
+
+// needsOtherNetwork reports whether a service has hooks, and it or one of them shares the network of another service. A job would bypass
+// that network, which may be a VPN, and an init container would run before it is there.
+func needsOtherNetwork(owner settings, hooks []any) bool {
+	return slices.ContainsFunc(hooks, func(hook any) bool { return networkOwner(owner) != "" || networkOwner(hook) != "" })
+}
+
+// becomesSidecar reports whether a guest of a service waits for its health. The service then starts before the pod's init containers.
+func becomesSidecar(services map[string]any, name string) bool {
+	for guest, s := range services {
+		all, _ := s.(settings)
+		dependencies, _ := all["depends_on"].(settings)
+		if on, _ := dependencies[name].(settings); on["condition"] != types.ServiceConditionHealthy {
+			continue
+		}
+
+		for range len(services) { // they may form a cycle
+			guest = networkOwner(services[guest])
+			if guest == name {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // runsInPod takes per_replica, and reports whether a hook runs at each start of a pod. That of a scheduled service precedes each run.
 func runsInPod(hook, owner settings) bool {
 	var typed types.PreStartHook
@@ -84,6 +130,9 @@ func runsInPod(hook, owner settings) bool {
 // sharePod gives a hook the [podSettings] of its service.
 func sharePod(at place, hook, owner settings) {
 	for _, name := range podSettings {
+		if name == "network_mode" && hook[name] == "none" { // that is a setting of one container
+			continue
+		}
 		if !reflect.DeepEqual(hook[name], owner[name]) {
 			at.omit("pre_start."+name, "the hook runs in the pod of its service, and uses the service's setting")
 		}

@@ -99,13 +99,64 @@ func TestThePreStartHookOfAProxyIsNoSecondProxy(t *testing.T) {
 
 func TestPreStartHooksThatCantRunAreRefused(t *testing.T) {
 	for services, want := range map[string]string{
-		`a: {image: a, pre_start: [{per_replica: true}, {command: [x]}]}`:                        "write them last",
-		`a: {image: a, pre_start: [{command: [x]}]}, a-pre-start-1: {image: a}`:                  "rename that",
-		`a: {image: a, pre_start: [{security_opt: ["seccomp=own.json"]}]}`:                       "a-pre-start-1.security_opt",
-		`vpn: {image: v}, a: {image: a, network_mode: "service:vpn", pre_start: [{command: x}]}`: "a-pre-start-1.network_mode",
+		`a: {image: a, pre_start: [{per_replica: true}, {command: [x]}]}`:       "write them last",
+		`a: {image: a, pre_start: [{command: [x]}]}, a-pre-start-1: {image: a}`: "rename that",
+		`a: {image: a, pre_start: [{security_opt: ["seccomp=own.json"]}]}`:      "a-pre-start-1.security_opt",
 	} {
 		if _, err := read(t, services, Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", services, err, want)
 		}
 	}
+}
+
+func TestPreStartHooksInTheNetworkOfAnotherServiceAreLeftOut(t *testing.T) {
+	for _, settings := range []string{
+		`network_mode: "service:vpn", pre_start: [{command: [x]}]`,
+		`network_mode: "service:vpn", pre_start: [{command: [x]}, {command: [y], per_replica: true}]`,
+		`network_mode: "service:vpn", pre_start: [{command: [x], network_mode: host}]`,
+		`pre_start: [{command: [x]}, {command: [y], network_mode: "service:vpn"}]`,
+		`pre_start: [{command: [x], network_mode: "service:vpn", per_replica: true}]`,
+	} {
+		t.Run(settings, func(t *testing.T) {
+			services := `vpn: {image: v}, a: {image: a, ` + settings + `}`
+			p := converts(t, services, nil)
+			if len(p.Omitted) != 1 || !strings.HasPrefix(p.Omitted[0], "services.a.pre_start: ") {
+				t.Errorf("it omits %q, want one line for the hooks", p.Omitted)
+			}
+			if objects := fmt.Sprint(p.Objects); strings.Contains(objects, "pre-start") {
+				t.Errorf("the objects have a hook: %s", objects)
+			}
+
+			p, err := read(t, services, Options{Without: []string{"a"}})
+			if err != nil || len(p.Omitted) > 0 {
+				t.Errorf("without the service, got %v, %v; want no line", p, err)
+			}
+		})
+	}
+}
+
+func TestThePreStartHooksOfAHostAndOfAJobRunBeforeThem(t *testing.T) {
+	const hooks = `pre_start: [{command: [x]}, {command: [y], per_replica: true}]`
+	const guest = `vpn: {image: v, ` + hooks + `}, a: {image: a, network_mode: "service:vpn"`
+	const role = " spec.containers.pre-start-02.role"
+
+	for services, want := range map[string]map[string]string{
+		guest + `}`: {"Deployment/vpn spec.dependsOn": `["job/p/vpn-pre-start-1"]`, "Deployment/vpn" + role: `"init"`},
+		guest + `, depends_on: {vpn: {condition: service_healthy}}}`: { // a sidecar starts before the init containers
+			"Deployment/vpn spec.dependsOn": `["job/p/vpn-pre-start-1","job/p/vpn-pre-start-2"]`, "Deployment/vpn" + role: "",
+		},
+		`a: {image: a, restart: "no", ` + hooks + `}`:        {"Job/a spec.dependsOn": `["job/p/a-pre-start-1"]`, "Job/a" + role: `"init"`},
+		`a: {image: a, x-schedule: "@daily", ` + hooks + `}`: {"Job/a spec.dependsOn": "", "Job/a" + role: `"init"`},
+	} {
+		converts(t, services, want)
+		if _, err := read(t, services+`, b: {image: b}`, Options{Without: []string{"a"}}); err != nil {
+			t.Errorf("%s, without a: %v", services, err)
+		}
+	}
+}
+
+func TestAPreStartHookWithoutANetworkGetsNone(t *testing.T) {
+	converts(t, `a: {image: a, pre_start: [{command: [x], network_mode: none, per_replica: true}]}`, map[string]string{
+		"Deployment/a spec.containers.pre-start-01.security.noNetwork": "true", "Deployment/a " + app + "security.noNetwork": "",
+	})
 }
