@@ -27,7 +27,8 @@ var updateFields = []api.Field{
 		Enum: []string{update.ModeApply, update.ModeReport},
 		Doc:  "Whether a new image is rolled out, or only reported. With report, the first check does not wait for the schedule."},
 	{Path: update.FieldExcept, Type: api.TypeStrings, Since: level.Privacy,
-		Doc: "The containers that keep their images, even if another one has the same tag. `peer update` can still change them."},
+		Doc: "The containers that keep their images, even if another one has the same tag. So does an init container with the tag " +
+			"of app if app is listed, or else with a tag that only listed ones have. `peer update` can still change them."},
 
 	{Path: update.Found + ".*", Type: api.TypeStrings,
 		Doc: "The new image, and when it was first seen."},

@@ -59,7 +59,7 @@ func (u *Updater) Plan(ctx context.Context, key api.Key, containers ...string) (
 	return change, fault
 }
 
-// limitTo drops all but some containers. Without any, it keeps all.
+// limitTo drops all but some containers and their init containers. Without any, it keeps all.
 func (s *subject) limitTo(containers []string) error {
 	if len(containers) == 0 {
 		return nil
@@ -71,7 +71,15 @@ func (s *subject) limitTo(containers []string) error {
 			return api.Errorf(api.NotFound, "%s has no container %s; it has %s", s.key, name, finding.List(all))
 		}
 	}
-	s.containers = slices.DeleteFunc(s.containers, func(c container) bool { return !slices.Contains(containers, c.name) })
+
+	isNamed := func(name string) bool { return slices.Contains(containers, name) }
+	var kept []container
+	for _, c := range s.containers {
+		if isNamed(c.name) || slices.ContainsFunc(update.Programs(s.fields, c.name), isNamed) {
+			kept = append(kept, c)
+		}
+	}
+	s.containers = kept
 	return nil
 }
 

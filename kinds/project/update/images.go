@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/host"
 )
 
 func imagePath(container string) string { return api.Child("spec.containers", container) + ".image" }
@@ -24,7 +25,30 @@ func IsInRegistry(tag string) bool { return tag != "" && !strings.HasPrefix(tag,
 
 // Follows reports whether the schedule of a spec applies to a container.
 func Follows(spec api.Fields, container string) bool {
-	return IsInRegistry(Tag(spec, container)) && !slices.Contains(spec.Strings(FieldExcept), container)
+	follows := func(name string) bool { return !slices.Contains(spec.Strings(FieldExcept), name) }
+	programs := Programs(spec, container)
+	return IsInRegistry(Tag(spec, container)) && follows(container) && (len(programs) == 0 || slices.ContainsFunc(programs, follows))
+}
+
+// Programs returns the containers with which an init container is updated, so that a migration fits its program: the others with its tag.
+// If app is one of those, it is the only one, since the rest may be other services of Compose. Any other container has none.
+func Programs(spec api.Fields, container string) (names []string) {
+	isInit := func(name string) bool {
+		return spec.String(api.Child("spec.containers", name)+".role") == host.RoleInit
+	}
+	if !isInit(container) {
+		return nil
+	}
+
+	for _, name := range spec.Keys("spec.containers") {
+		if !isInit(name) && Tag(spec, name) == Tag(spec, container) {
+			names = append(names, name)
+		}
+	}
+	if slices.Contains(names, "app") {
+		return []string{"app"}
+	}
+	return names
 }
 
 // IsBuildOf reports whether IMAGE@DIGEST belongs to a tag.
