@@ -38,6 +38,9 @@ func CustomOwner(path string) string {
 // ParentPath is the path below which a child names its parent.
 const ParentPath = "spec.parent"
 
+// OneOffPath is the field that marks the pod and the secrets of a one-off command.
+const OneOffPath = "spec.oneOff"
+
 // SpecOwner returns the loop that owns an object's spec, given its kind and the author who created
 // it. The spec of a child belongs to its parent's loop, every other spec to People.
 func (c *Catalog) SpecOwner(kind, creator string) string {

@@ -165,7 +165,7 @@ func (r *runPlanner) addVariables(ctx context.Context) error {
 
 // ownSecret adds a secret that only the command gets, and returns its name.
 func (r *runPlanner) ownSecret(values api.Fields) string {
-	name := nameOf(fmt.Sprintf("%.40s", r.Workload.Name)) + "-run-" + strings.ToLower(rand.Text()[:8])
+	name := nameOf(fmt.Sprintf("%.40s", r.Workload.Name)) + pod.OneOffInfix + strings.ToLower(rand.Text()[:8])
 	r.Objects = append(r.Objects, creation(secret.Key(r.project.Namespace, name), values))
 	return name
 }

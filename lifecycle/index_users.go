@@ -14,7 +14,7 @@ func PossibleUsers(v View, kind *Kind, source api.Key) []*Object {
 	sources := kind.Sources
 	bySource := Index{Name: "sources", Terms: func(o *Object) (terms []string) {
 		switch {
-		case o.Deleted || o.Fields.String("spec.parent.object") != "" || o.Fields.Has("spec.oneOff"):
+		case o.Deleted || o.Fields.String("spec.parent.object") != "" || o.Fields.Has(api.OneOffPath):
 			return nil
 		case sources == nil:
 			return []string{o.Key.Namespace + "/"}

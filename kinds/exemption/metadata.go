@@ -8,10 +8,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-const (
-	metadataName = "metadata"
-	fieldOneOff  = "spec.oneOff"
-)
+const metadataName = "metadata"
 
 func metadata() Topic {
 	return Topic{
@@ -19,7 +16,7 @@ func metadata() Topic {
 		Before: "Give `network: {metadata: true}`, or `x-metadata: true` in a Compose file, to those that use the machine's credentials.",
 		Uses: func(c lifecycle.Cluster) (uses []Use) {
 			for _, o := range workloads(c) {
-				if !o.Fields.Has(fieldOneOff) && !slices.Contains(o.Fields.Strings("spec.host"), "network") {
+				if !o.Fields.Has(api.OneOffPath) && !slices.Contains(o.Fields.Strings("spec.host"), "network") {
 					uses = append(uses, Use{Object: workloadOf(o)})
 				}
 			}
@@ -31,7 +28,7 @@ func metadata() Topic {
 // KeepsMetadata reports whether a pod still reaches link-local and metadata addresses. A one-off pod does not name its app, so it
 // does if any app of its project does. Its author can enter that app as well.
 func KeepsMetadata(c lifecycle.Cluster, pod *lifecycle.Object) bool {
-	if pod.Fields.Has(fieldOneOff) && len(covered(c, Key(pod.Key.Namespace, metadataName))) > 0 {
+	if pod.Fields.Has(api.OneOffPath) && len(covered(c, Key(pod.Key.Namespace, metadataName))) > 0 {
 		return true
 	}
 	return Covers(c, metadataName, Use{Object: workloadOf(pod)})

@@ -13,7 +13,7 @@ func TestOnlyEarlierWorkloadsAndProjectsStayOpen(t *testing.T) {
 		return &lifecycle.Object{Key: api.Key{Kind: kind, Namespace: namespace, Name: name}, Fields: f}
 	}
 	childOf := func(parent string) api.Fields { return api.Fields{"spec.parent.object": api.Str(parent)} }
-	oneOff := api.Fields{fieldOneOff: api.Str("m1")}
+	oneOff := api.Fields{api.OneOffPath: api.Str("m1")}
 
 	c := kindtest.NewCluster()
 	c.All = append(c.All, object("Deployment", "shop", "web", nil), object("Job", "default", "nightly", nil))

@@ -12,7 +12,10 @@ import (
 )
 
 // FieldOneOff names, in the pod of a one-off command, the machine that has the command's connection.
-const FieldOneOff = "spec.oneOff"
+const FieldOneOff = api.OneOffPath
+
+// OneOffInfix is part of the names of the pod and the secrets of a one-off command.
+const OneOffInfix = "-run-"
 
 // FieldOneOffPins replaces [FieldPins] in a one-off pod, since only a loop may write that.
 const FieldOneOffPins = "spec.oneOffPins"

@@ -53,7 +53,7 @@ var table = api.Table{
 			Doc: "The length of a random value of letters and digits. It is generated once; `peer secret rotate` replaces it."},
 		{Path: SetBy + ".*", Type: api.TypeString, Enum: []string{string(FromSpec), string(FromHtpasswd)}, Since: level.Privacy,
 			Doc: "The kind of file that has set the value. The peer writes this, and removes the value when the next such file lacks it."},
-		{Path: "spec.oneOff", Type: api.TypeString, Since: level.Privacy,
+		{Path: api.OneOffPath, Type: api.TypeString, Since: level.Privacy,
 			Doc: "Marks a secret with the variables or files of one `peer compose run`, and names the machine that took that command. " +
 				"The secret is erased when the command's pod is deleted."},
 

@@ -14,9 +14,9 @@ import (
 func objectsOf(r Request, holder string) (edits []peer.Edit, _ *api.Error) {
 	for _, e := range r.Objects {
 		isSecret := admit.Sealed(e.Key)
-		if e.Key.Namespace != r.App.Namespace || !peer.HoldsData(e.Key) || (isSecret && !strings.Contains(e.Key.Name, infix)) {
+		if e.Key.Namespace != r.App.Namespace || !peer.HoldsData(e.Key) || (isSecret && !strings.Contains(e.Key.Name, pod.OneOffInfix)) {
 			const format = "%s can't be created with a one-off pod: it is neither a volume of %s, nor a secret there with %s in its name"
-			return nil, api.Errorf(api.Invalid, format, e.Key, r.App.Namespace, infix)
+			return nil, api.Errorf(api.Invalid, format, e.Key, r.App.Namespace, pod.OneOffInfix)
 		}
 
 		fields := e.Fields.Clone()

@@ -70,9 +70,6 @@ type Pod struct {
 	objects []peer.Edit
 }
 
-// infix is part of the name of each pod and secret.
-const infix = "-run-"
-
 // Plan returns the pod for a request. For a plain one, the caller needs the rights of entering the app, and not those of applying the
 // pod, since that can do nothing that the app can't.
 func (p *Pods) Plan(ctx context.Context, r Request) (planned Pod, err error) {
@@ -97,7 +94,7 @@ func (p *Pods) Plan(ctx context.Context, r Request) (planned Pod, err error) {
 }
 
 func newKey(app api.Key) api.Key {
-	suffix := infix + strings.ToLower(rand.Text()[:6])
+	suffix := pod.OneOffInfix + strings.ToLower(rand.Text()[:6])
 	name := strings.TrimRight(app.Name[:min(len(app.Name), 63-len(suffix))], "-")
 	return api.Key{Kind: "Pod", Namespace: app.Namespace, Name: name + suffix}
 }

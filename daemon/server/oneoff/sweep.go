@@ -45,7 +45,7 @@ func (p *Pods) sweep(ctx context.Context) (found bool) {
 			return nil
 		}
 
-		mayBe := func(o lifecycle.Outline) bool { return o.Parent == "" && strings.Contains(o.Key.Name, infix) }
+		mayBe := func(o lifecycle.Outline) bool { return o.Parent == "" && strings.Contains(o.Key.Name, pod.OneOffInfix) }
 		for _, o := range slices.AppendSeq(slices.Collect(cluster.Find("Pod", mayBe)), cluster.Find("Secret", mayBe)) {
 			if o.Deleted || !pod.IsOneOff(o.Fields) {
 				continue
