@@ -2,11 +2,13 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/kinds/level"
 )
 
 // Build describes the program that runs the commands.
@@ -75,6 +77,18 @@ func (c *Parts) Revisions(ctx context.Context, req *apiv1.HistoryRequest) (*apiv
 			got.GetView().GetMachine())
 	}
 	return got, err
+}
+
+// CheckPeers fails if a peer is so old that it would ignore a feature of this release, and do something else. meanwhile says what works
+// without the feature.
+func (c *Parts) CheckPeers(ctx context.Context, feature, meanwhile string) error {
+	machines, err := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	for _, m := range machines.GetObjects() {
+		if level.Lacks(m.GetStatus(), level.Privacy) && !m.GetDeleting() {
+			return fmt.Errorf("the peer of %s is too old for %s; run `peer upgrade`. Until then, %s", m.GetKey().GetName(), feature, meanwhile)
+		}
+	}
+	return err
 }
 
 // Workloads returns a session that acts and prints for this command line.

@@ -14,8 +14,8 @@ import (
 const composeRunHelp = `Run one command in a pod of its own, as the Compose files describe the service, and exit with its exit
 code. The service need not be deployed, and may be in any profile. Its image is built if it has a build. A tag that is
 deployed keeps its digest, unless you give --pull always. The command goes to the entrypoint. The pod has the service's
-variables, files and named volumes, but no ports, probes or hooks. Its volumes must be on one machine. While the service
-runs on them, you must name a command.
+variables, files and named volumes, but no ports, probes or hooks, and its pre_start does not run. Its volumes must be on
+one machine. While a pod of the service runs or is about to, you must name a command.
 
 Dependencies that are missing or stopped start first, and stay until "peer compose down". A service that exists is
 never changed, nor is a stored variable or file: the run fails if it would have to. The pod's own variables and files
@@ -77,7 +77,7 @@ func (o *oneOff) runService(cmd *cobra.Command, c *command.Parts, files ServiceF
 	if err != nil {
 		return err
 	}
-	if err := checkPeers(ctx, c, "`peer compose run`"); err != nil {
+	if err := c.CheckPeers(ctx, "`peer compose run`", withOldPeers); err != nil {
 		return err
 	}
 

@@ -18,7 +18,6 @@ import (
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/terminal"
-	"starling.dev/starling/kinds/level"
 )
 
 const oneOffHelp = "With --like, run one command in a pod of its own, and exit with its exit code. The pod has one container of\n" +
@@ -31,6 +30,9 @@ const oneOffHelp = "With --like, run one command in a pod of its own, and exit w
 	interruptHelp + "\n\n" +
 	"With --volumes, it shares the app's volumes with the running pods, on their machine. It also gets the shares, and\n" +
 	"the directories of the machine that the app writes to. For those of another replica, name that pod."
+
+// withOldPeers says what works before all peers are upgraded.
+const withOldPeers = "`peer run --like APP` runs the deployed image"
 
 // oneOff holds the flags of a one-off command.
 type oneOff struct {
@@ -98,7 +100,7 @@ func (o *oneOff) takeImage(cmd *cobra.Command, c *command.Parts) error {
 	if o.start.Image == "" { // as from a variable that is not set
 		return errors.New("--image is empty; name an image, or leave it out for that of the app")
 	}
-	return checkPeers(cmd.Context(), c, "--image")
+	return c.CheckPeers(cmd.Context(), "--image", withOldPeers)
 }
 
 // refuseFlags returns an error for a flag of a set that was given. format has a place for its name.
@@ -131,18 +133,6 @@ func (o *oneOff) runLike(ctx context.Context, c *command.Parts, app string) (err
 		return err
 	}
 	return o.run(ctx, c, o.start)
-}
-
-// checkPeers fails if a peer is so old that it would ignore a feature, and run something else.
-func checkPeers(ctx context.Context, c *command.Parts, feature string) error {
-	machines, err := c.Conn.Peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
-	for _, m := range machines.GetObjects() {
-		if level.Lacks(m.GetStatus(), level.Privacy) && !m.GetDeleting() {
-			const format = "the peer of %s is too old for %s; run `peer upgrade`. Until then, `peer run --like APP` runs the deployed image"
-			return fmt.Errorf(format, m.GetKey().GetName(), feature)
-		}
-	}
-	return err
 }
 
 func (o *oneOff) run(ctx context.Context, c *command.Parts, start *apiv1.ExecStart) error {

@@ -58,7 +58,8 @@ func UpdateCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().Bool("snapshot", true, "first take snapshots of the volumes that the updated workloads and their dependencies use")
 	cmd.Flags().Var(command.Duration{To: &timeout}, "timeout", stallUsage)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
-	cmd.Flags().StringSliceVarP(&containers, "container", "c", nil, "only these containers (default: all, or that of a Compose service)")
+	cmd.Flags().StringSliceVarP(&containers, "container", "c", nil,
+		"only these containers, and the init containers with their tags (default: all, or that of a Compose service)")
 	return cmd
 }
 
@@ -86,5 +87,8 @@ func updateTarget(ctx context.Context, c *command.Parts, args, containers []stri
 	if len(containers) == 0 && own != "" {
 		containers = []string{own}
 	}
-	return key, containers, nil
+	if len(containers) > 0 {
+		err = c.CheckPeers(ctx, "an update of single containers", "`peer update PROJECT` updates all")
+	}
+	return key, containers, err
 }
