@@ -57,15 +57,39 @@ func modelFor(c *peer.Core, r Request) (m model, fault *api.Error) {
 // refuseSecondServer fails if a pod would run the program of a running app on its volumes. A database would not notice the other one,
 // and damage the data. Only `peer compose run`, which keeps the entrypoint, mounts volumes unasked.
 func refuseSecondServer(c *peer.Core, r Request, spec api.Fields) *api.Error {
-	seen, exists := c.See(r.App)
-	if !r.KeepsEntrypoint || r.HasCommand || !pod.HasVolumes(spec) || !exists {
-		return nil
-	}
-	if seen.Object.Deleted || seen.Kind.Table.RunsToEnd || seen.Object.Fields.String("lifecycle.target") == api.TargetStopped {
+	if !r.KeepsEntrypoint || r.HasCommand || !pod.HasVolumes(spec) || !isActive(c, r.App) {
 		return nil
 	}
 	const format = "the program of %s would run twice on the same volumes; name a command, stop the service, or add --volumes=false"
 	return api.Errorf(api.Invalid, format, r.App)
+}
+
+// isActive reports whether a pod of an app runs, or is about to.
+func isActive(c *peer.Core, app api.Key) bool {
+	seen, exists := c.See(app)
+	if !exists {
+		return false
+	}
+
+	o, table, cluster := seen.Object, seen.Kind.Table, c.Cluster(nil)
+	pods := []lifecycle.ChildState{{Object: o}}
+	if !table.HasContainers {
+		pods = cluster.Children(o, table.Parent)
+	}
+
+	awaitsPods := !isEnding(o) && int64(len(newestFirst(pods))) < o.Fields.Int("spec.replicas")
+	return awaitsPods || slices.ContainsFunc(pods, func(p lifecycle.ChildState) bool { return mayRun(p.Object, cluster) })
+}
+
+func isEnding(o *lifecycle.Object) bool {
+	return o.Deleted || o.Fields.String("lifecycle.target") == api.TargetStopped
+}
+
+// mayRun reports whether a pod has containers that run, or will start them. One that is stopped has them until its grace is over.
+func mayRun(p *lifecycle.Object, c lifecycle.Cluster) bool {
+	result, hasBegun := p.Results["container"]
+	isDown := isEnding(p) && (!hasBegun || result.Phase == lifecycle.PhaseUndone)
+	return !isDown && !pod.Finished(p, c)
 }
 
 // given returns the model with the spec of a request. If the app runs the same tag, the model gets its digest, as a deploy would.
