@@ -19,10 +19,6 @@ const LoopAuthor = "loop:"
 // ProgramAuthor is the prefix of the author of changes that a custom loop's program makes.
 const ProgramAuthor = "user:loop-"
 
-// OneOffNote is the message of the change sets that create or start the dependencies of a one-off command. They are no revisions of their
-// project, so a rollback still undoes the last deploy.
-const OneOffNote = "for a one-off command"
-
 // Any reports whether every author is selected.
 func (a Authors) Any() bool { return len(a.By)+len(a.NotBy) == 0 }
 

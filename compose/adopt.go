@@ -59,6 +59,8 @@ type Service struct {
 	ownNetworks    []string
 	// clearsEntrypoint means that its entrypoint is empty, so that the spec's command is only a default.
 	clearsEntrypoint bool
+	// preStartOf names the service whose hook it is, or is "".
+	preStartOf string
 }
 
 func (p *conversion) describeServices() {
@@ -68,11 +70,12 @@ func (p *conversion) describeServices() {
 		if p.guests[name] != nil {
 			container = api.Child("spec.containers", guestContainer(name))
 		}
+		owner, _ := s.Extensions[preStartOf].(string)
 		p.Services[name] = Service{
 			Workload: p.workload(s), Container: container, Built: s.Build != nil || slices.Contains(p.unbuilt, s.Image),
 			DependsOn: slices.Sorted(maps.Keys(s.DependsOn)), Environment: s.Environment,
 			proxied: p.proxiedOf(name), sharedNetworks: sharedNetworks(p.source, s), ownNetworks: ownNetworks(p.source, s),
-			clearsEntrypoint: s.Entrypoint != nil && strings.Join(s.Entrypoint, "") == "",
+			clearsEntrypoint: s.Entrypoint != nil && strings.Join(s.Entrypoint, "") == "", preStartOf: owner,
 		}
 	}
 }

@@ -204,6 +204,7 @@ func (r *runPlanner) describeContainer(ctx context.Context) error {
 			r.Spec[path] = value
 		}
 	}
+	r.dropInitContainers()
 
 	at := api.Child("spec.containers", r.Container)
 	if r.options.Pull && r.Spec.Has(at+".image") && !strings.Contains(r.Spec.String(at+".image"), "@") {
@@ -216,6 +217,16 @@ func (r *runPlanner) describeContainer(ctx context.Context) error {
 	}
 	r.provideVariables(at)
 	return nil
+}
+
+// dropInitContainers removes the service's own pre_start hooks from the spec. A guest has none.
+func (r *runPlanner) dropInitContainers() {
+	if r.target.Container+"." != app {
+		return
+	}
+	for _, name := range without(r.Spec.Keys("spec.containers"), append(serviceContainers(r.Spec), r.Container)) {
+		maps.DeleteFunc(r.Spec, func(path, _ string) bool { return api.Below(path, api.Child("spec.containers", name)) })
+	}
 }
 
 // omitted returns the lines about the services that the run starts.

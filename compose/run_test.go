@@ -295,3 +295,24 @@ func TestARunInAnInternalNetworkStaysInside(t *testing.T) {
 	s := newRunShop(t, "compose.yaml", `{services: {tool: {image: a, networks: [in]}, web: {image: a}}, networks: {in: {internal: true}}}`)
 	s.wantEdits(s.run(RunOptions{Service: "tool"}).Edits, "allow/internal-networks")
 }
+
+func TestARunSkipsThePreStartHooksOfItsServiceOnly(t *testing.T) {
+	s := newRunShop(t, "compose.yaml", `
+services:
+  db: {image: db, pre_start: [{command: [chown]}]}
+  web:
+    image: web
+    cap_add: [NET_ADMIN]
+    depends_on: [db]
+    pre_start: [{command: [migrate]}, {command: [fill], per_replica: true}]
+`)
+	run := s.run(RunOptions{Service: "web"})
+
+	s.wantEdits(run.Edits, "deployment/db job/db-pre-start-1 service/db service/db-pre-start-1")
+	if got := fmt.Sprint(run.Spec.Keys("spec.containers"), run.Required, run.Wanted); got != "[app] [job/p/db-pre-start-1] [deployment/p/db]" {
+		t.Errorf("the containers and the awaited workloads are %s, want no hook of web", got)
+	}
+	if run := s.run(RunOptions{Service: "web", Container: "pre-start-02"}); !run.Spec.Has("spec.containers.pre-start-02.image") {
+		t.Error("the spec lacks the hook that the command names")
+	}
+}

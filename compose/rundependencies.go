@@ -20,7 +20,8 @@ import (
 // withoutDependencies is the remedy for a dependency that a run can't start.
 const withoutDependencies = "run `peer deploy` first, or add --no-deps"
 
-// findDependencies walks the dependencies of the service. A deployed one has those of its deployed spec, too.
+// findDependencies walks the dependencies of the service. A deployed one has those of its deployed spec, too. As in Docker, the
+// service's own pre_start hooks don't run. They have no dependencies beside those of the service.
 func (r *runPlanner) findDependencies(context.Context) error {
 	if r.options.NoDeps {
 		return nil
@@ -28,7 +29,7 @@ func (r *runPlanner) findDependencies(context.Context) error {
 
 	var direct []api.Key
 	for _, name := range r.target.DependsOn {
-		if other, isSelected := r.project.Services[name]; isSelected {
+		if other, isSelected := r.project.Services[name]; isSelected && other.preStartOf != r.options.Service {
 			direct = append(direct, other.Workload)
 		}
 	}
@@ -170,7 +171,7 @@ type Historian interface {
 	History(context.Context, *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error)
 }
 
-// StartedByRuns returns the objects whose specs come from one-off commands, and so may be in no inventory. It leaves out the same
+// StartedByRuns returns the objects that one-off commands have created, and that may be in no inventory. It leaves out the same
 // objects as [Project.Applied], and the known ones.
 func (p *Project) StartedByRuns(ctx context.Context, c Historian, known []api.Key) (keys []api.Key, err error) {
 	deployed, err := deployedIn(ctx, c, p.Namespace)
@@ -186,14 +187,7 @@ func (p *Project) StartedByRuns(ctx context.Context, c Historian, known []api.Ke
 		if err != nil {
 			return nil, err
 		}
-
-		var note string
-		for _, e := range got.GetEntries() {
-			if e.GetRev() != "" { // a switch has none
-				note = e.GetMessage()
-			}
-		}
-		if note == api.OneOffNote {
+		if slices.ContainsFunc(got.GetEntries(), (*apiv1.HistoryEntry).GetCreatedForOneOff) {
 			keys = append(keys, key)
 		}
 	}

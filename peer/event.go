@@ -49,6 +49,8 @@ type Write struct {
 	Audit string `json:",omitempty"`
 	// Whole is set for a change set that gives a project one version, such as a deploy. It gets an entry in the project's order.
 	Whole *order.Draft `json:",omitempty"`
+	// OneOff marks a change set for a one-off command. See [IsForOneOff].
+	OneOff bool `json:",omitempty"`
 	// Look, if set, sees the state that the edits will be applied to, without the cost of a query's own turn. It runs inside the
 	// core and must not change it. If it returns false, nothing is written, and the answer is empty.
 	Look func(*Core) bool `json:"-"`

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -110,8 +111,18 @@ func (w *writes) newSet(req Write) (set [16]byte) {
 	b = append(strconv.AppendInt(b, w.c.turn.Now.UnixMilli(), 10), ' ')
 	sum := sha256.Sum256(strconv.AppendUint(b, w.c.turn.Random.Uint64(), 16))
 	copy(set[:], sum[:])
+	if req.OneOff {
+		copy(set[len(set)-len(oneOffMark):], oneOffMark)
+	}
 	return set
 }
+
+// oneOffMark ends the ID of a change set for a one-off command. So each change has the mark, in a form that older peers store and pass on,
+// and that no author chooses. Logs keep it, so it must not change.
+const oneOffMark = "one-off\x00"
+
+// IsForOneOff reports whether a change was written with [Write.OneOff].
+func IsForOneOff(rev crdt.Rev) bool { return bytes.HasSuffix(rev.Set[:], []byte(oneOffMark)) }
 
 // commit writes the changes. The answer then waits for a second disk.
 func (w *writes) commit(req Write, set [16]byte, changes []crdt.Change, answer Answer) {

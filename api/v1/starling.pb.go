@@ -496,7 +496,10 @@ type ApplyRequest struct {
 	// a change set fails with the code Unconfirmed, and with a line for each. Forks don't need it.
 	Confirmed bool `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	// Erase the deleted volumes and secrets at once, also those that were deleted before. It takes the role admin.
-	Now           bool `protobuf:"varint,9,opt,name=now,proto3" json:"now,omitempty"`
+	Now bool `protobuf:"varint,9,opt,name=now,proto3" json:"now,omitempty"`
+	// The change set creates or starts the dependencies of a one-off command. It is no revision of its project, so a rollback still undoes
+	// the last deploy. Older peers ignore this.
+	OneOff        bool `protobuf:"varint,10,opt,name=one_off,json=oneOff,proto3" json:"one_off,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -590,6 +593,13 @@ func (x *ApplyRequest) GetConfirmed() bool {
 func (x *ApplyRequest) GetNow() bool {
 	if x != nil {
 		return x.Now
+	}
+	return false
+}
+
+func (x *ApplyRequest) GetOneOff() bool {
+	if x != nil {
+		return x.OneOff
 	}
 	return false
 }
@@ -4117,14 +4127,15 @@ type HistoryEntry struct {
 	Diff      []*FieldDiff           `protobuf:"bytes,10,rep,name=diff,proto3" json:"diff,omitempty"`
 	Current   bool                   `protobuf:"varint,11,opt,name=current,proto3" json:"current,omitempty"`
 	// Only in the audit trail. For other actions than "change", message has the details, and key may be absent.
-	Action        string `protobuf:"bytes,12,opt,name=action,proto3" json:"action,omitempty"`       // change, exec, cp, forward, reveal, ...
-	From          string `protobuf:"bytes,13,opt,name=from,proto3" json:"from,omitempty"`           // the caller's network address; empty for a socket on the machine
-	Via           string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`             // the machine that took the call; empty for root's changes, whose author names it
-	Snapshots     []*Key `protobuf:"bytes,15,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // the volumes whose data from before the change set was kept
-	Failure       string `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`     // why the revision failed; known for the last one of a deployment, and for recent ones
-	Changes       string `protobuf:"bytes,17,opt,name=changes,proto3" json:"changes,omitempty"`     // what it did to the spec, in a few words for people
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Action           string `protobuf:"bytes,12,opt,name=action,proto3" json:"action,omitempty"`                                                  // change, exec, cp, forward, reveal, ...
+	From             string `protobuf:"bytes,13,opt,name=from,proto3" json:"from,omitempty"`                                                      // the caller's network address; empty for a socket on the machine
+	Via              string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`                                                        // the machine that took the call; empty for root's changes, whose author names it
+	Snapshots        []*Key `protobuf:"bytes,15,rep,name=snapshots,proto3" json:"snapshots,omitempty"`                                            // the volumes whose data from before the change set was kept
+	Failure          string `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`                                                // why the revision failed; known for the last one of a deployment, and for recent ones
+	Changes          string `protobuf:"bytes,17,opt,name=changes,proto3" json:"changes,omitempty"`                                                // what it did to the spec, in a few words for people
+	CreatedForOneOff bool   `protobuf:"varint,18,opt,name=created_for_one_off,json=createdForOneOff,proto3" json:"created_for_one_off,omitempty"` // it has created the object that exists now, in a change set with ApplyRequest.one_off
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HistoryEntry) Reset() {
@@ -4274,6 +4285,13 @@ func (x *HistoryEntry) GetChanges() string {
 		return x.Changes
 	}
 	return ""
+}
+
+func (x *HistoryEntry) GetCreatedForOneOff() bool {
+	if x != nil {
+		return x.CreatedForOneOff
+	}
+	return false
 }
 
 type HistoryResponse struct {
@@ -12043,7 +12061,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x12\n" +
 	"\x04mode\x18\x02 \x01(\tR\x04mode\x12\x12\n" +
 	"\x04skip\x18\x03 \x03(\tR\x04skip\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\x89\x02\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xa2\x02\n" +
 	"\fApplyRequest\x12'\n" +
 	"\x05edits\x18\x01 \x03(\v2\x11.starling.v1.EditR\x05edits\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
@@ -12054,7 +12072,9 @@ const file_starling_proto_rawDesc = "" +
 	"\x06commit\x18\x06 \x01(\tR\x06commit\x12\x19\n" +
 	"\btrial_ms\x18\a \x01(\x03R\atrialMs\x12\x1c\n" +
 	"\tconfirmed\x18\b \x01(\bR\tconfirmed\x12\x10\n" +
-	"\x03now\x18\t \x01(\bR\x03now\"\xb5\x01\n" +
+	"\x03now\x18\t \x01(\bR\x03now\x12\x17\n" +
+	"\aone_off\x18\n" +
+	" \x01(\bR\x06oneOff\"\xb5\x01\n" +
 	"\aOutcome\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -12376,7 +12396,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bsince_ms\x18\x04 \x01(\x03R\asinceMs\x12\x12\n" +
 	"\x04diff\x18\x05 \x01(\bR\x04diff\x12\x14\n" +
 	"\x05audit\x18\x06 \x01(\bR\x05audit\x12\x1c\n" +
-	"\trevisions\x18\a \x01(\bR\trevisions\"\xe2\x03\n" +
+	"\trevisions\x18\a \x01(\bR\trevisions\"\x91\x04\n" +
 	"\fHistoryEntry\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\tR\x03rev\x12\x16\n" +
@@ -12396,7 +12416,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x03via\x18\x0e \x01(\tR\x03via\x12.\n" +
 	"\tsnapshots\x18\x0f \x03(\v2\x10.starling.v1.KeyR\tsnapshots\x12\x18\n" +
 	"\afailure\x18\x10 \x01(\tR\afailure\x12\x18\n" +
-	"\achanges\x18\x11 \x01(\tR\achanges\"\xb8\x01\n" +
+	"\achanges\x18\x11 \x01(\tR\achanges\x12-\n" +
+	"\x13created_for_one_off\x18\x12 \x01(\bR\x10createdForOneOff\"\xb8\x01\n" +
 	"\x0fHistoryResponse\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.starling.v1.HistoryEntryR\aentries\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x14\n" +

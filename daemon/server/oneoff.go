@@ -5,7 +5,6 @@ import (
 
 	"connectrpc.com/connect"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/server/changes"
@@ -60,7 +59,7 @@ func (s *Server) RunOneOff(ctx context.Context, stream *connect.BidiStream[apiv1
 
 // applyOneOff writes the pod of a command and its objects, with the checks of any apply.
 func (s *Server) applyOneOff(ctx context.Context, r oneoff.Request, edits []peer.Edit) (*apiv1.ApplyResponse, error) {
-	set := changes.Set{Author: r.Author, Message: api.OneOffNote, Edits: edits, Authored: true}
+	set := changes.Set{Author: r.Author, Message: "one-off command of " + r.App.String(), Edits: edits, Authored: true, OneOff: true}
 	set.Consent.Confirmed = r.Confirmed
 	return s.changes.Write(ctx, set)
 }

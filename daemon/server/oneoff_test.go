@@ -147,6 +147,12 @@ func TestAOneOffCommandStartsNoSecondServerOnTheDataOfTheFirst(t *testing.T) {
 	must(t, run(true, "psql"))
 	must(t, run(false))
 	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{switchTo("web", api.TargetStopped)}})
+	m.rest()
+	must(t, run(true))
+
+	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{scaleTo("web", 0)}})
+	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{switchTo("web", api.TargetReady)}})
+	m.rest()
 	must(t, run(true))
 }
 
@@ -171,7 +177,7 @@ func TestAOneOffCommandLeavesOnlyItsVolumesAndNoRevision(t *testing.T) {
 	m.release("one")
 	m.release("two")
 	dependency := m.request(workload("Deployment shop/db", "args: [x]"), object("Secret shop/db", "values: {password: p}"))
-	dependency.Message = api.OneOffNote
+	dependency.OneOff = true
 	m.admin.write(dependency)
 
 	edits := m.request(
@@ -233,8 +239,11 @@ func TestTheDependenciesOfAOneOffCommandGoWithTheirProject(t *testing.T) {
 
 	started := m.request(workload("Deployment shop/db", "args: [x]"), workload("Deployment shop/taken", "args: [x]"),
 		workload("Deployment shop/spared", "args: [x]"), object("Volume shop/data", "type: directory"))
-	started.Message, started.Edits = api.OneOffNote, append(started.Edits, switchTo("own", api.TargetReady))
+	started.OneOff, started.Edits = true, append(started.Edits, switchTo("own", api.TargetReady))
 	m.admin.write(started)
+	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{scaleTo("db", 2)}})
+	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: scaleTo("taken", 1).GetKey()}}})
+	m.rest()
 	m.admin.apply(workload("Deployment shop/taken", "args: [y]"))
 	m.admin.write(&apiv1.ApplyRequest{Edits: []*apiv1.Edit{switchTo("db", api.TargetStopped)}})
 
@@ -243,11 +252,27 @@ func TestTheDependenciesOfAOneOffCommandGoWithTheirProject(t *testing.T) {
 	must(t, err)
 	got, err := project.StartedByRuns(t.Context(), m.operator("shop"), nil)
 	if fmt.Sprint(got) != "[deployment/shop/db]" {
-		t.Errorf("got %v, %v; want only the workload that a run has created, and nobody has changed", got, err)
+		t.Errorf("got %v, %v; want only the workload that a run has created", got, err)
 	}
 }
 
 func switchTo(name, target string) *apiv1.Edit {
 	key := &apiv1.Key{Kind: "Deployment", Namespace: "shop", Name: name}
 	return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: key, SwitchTo: &apiv1.SwitchTo{Target: target}}
+}
+
+func scaleTo(name string, replicas int) *apiv1.Edit {
+	key := &apiv1.Key{Kind: "Deployment", Namespace: "shop", Name: name}
+	return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: key, Fields: api.Fields{"spec.replicas": api.Int(replicas)}}
+}
+
+func TestNoMessageMakesADeployAOneOffCommand(t *testing.T) {
+	m := newMachine(t)
+	deploy := m.request(workload("Deployment shop/web", "args: [x]"), workload("Deployment shop/db", "args: [x]"))
+	deploy.Message = "for a one-off command"
+	m.admin.write(deploy)
+
+	if got := len(m.shopRevisions()); got != 1 {
+		t.Errorf("the project has %d revisions, want that of its deploy", got)
+	}
 }

@@ -51,7 +51,7 @@ func keysOf(edits []peer.Edit) (keys []api.Key) {
 
 func setOf(req *apiv1.ApplyRequest, edits []peer.Edit) changes.Set {
 	set := changes.Set{Author: req.GetAuthor(), Message: req.GetMessage(), Edits: edits, Snapshots: changes.DefaultSnapshots}
-	set.Authored = true
+	set.Authored, set.OneOff = true, req.GetOneOff()
 	set.Consent = destruction.Consent{Confirmed: req.GetConfirmed(), Now: req.GetNow()}
 	set.Sources = map[api.Key]string{}
 	for _, e := range req.GetEdits() {

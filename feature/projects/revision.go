@@ -78,7 +78,7 @@ func partsOf(c *peer.Core, key api.Key) (parts []Part) {
 			continue
 		}
 		for _, rev := range o.Revs() {
-			if rev.Refused == "" && rev.Set != [16]byte{} && len(rev.Ops) > 0 && !rollback.IsMark(rev) && rev.Message != api.OneOffNote {
+			if rev.Refused == "" && rev.Set != [16]byte{} && len(rev.Ops) > 0 && !rollback.IsMark(rev) && !peer.IsForOneOff(rev) {
 				parts = append(parts, Part{Key: key, Rev: rev, History: o})
 			}
 		}

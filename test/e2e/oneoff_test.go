@@ -89,6 +89,7 @@ func TestOneOffCommands(t *testing.T) {
 	})
 
 	t.Run("a service of a Compose file runs before its first deploy", c.composeRunsBeforeADeploy)
+	t.Run("a service that has completed runs again on its volumes", c.composeRunsACompletedService)
 
 	t.Run("it gets volumes only on request", func(t *testing.T) {
 		says(t, shell(3, "", "echo kept >/data/file", "--volumes"), "exit code 0")
@@ -121,6 +122,7 @@ services:
     image: %[1]q
     profiles: [tools]
     entrypoint: [/usr/bin/sh, -c]
+    pre_start: [{command: ["exit 1"]}]
     environment: {DB_PASSWORD: only-for-one-command}
     volumes: ["/usr:/usr:ro", "/lib:/lib:ro", "/lib64:/lib64:ro", "backups:/backups"]
 volumes: {backups: {}}
@@ -133,9 +135,24 @@ volumes: {backups: {}}
 	says(t, run(2, "shell", "echo ${#DB_PASSWORD} letters >/backups/file"), "exit code 0")
 	c.hides(t, "only-for-one-command")
 	says(t, run(2, "shell", "/usr/bin/cat /backups/file"), "20 letters")
+	c.must(t, 1, "scale", "blog/db", "2")
 	c.must(t, 1, "compose", "down", "-f", file)
 	c.awaitGone(t, 1, "deployment/blog/db")
 	c.must(t, 1, "delete", "volume/blog/backups", "--yes")
+}
+
+func (c *cluster) composeRunsACompletedService(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	const format = `{name: done, volumes: {data: {}}, services: {setup: {image: %q, command: [--exit-after, 0s], volumes: ["data:/data"]}}}`
+	check(t, os.WriteFile(file, fmt.Appendf(nil, format, helloImage), 0o600))
+
+	c.must(t, 1, "apply", "-f", file)
+	until(t, "the command runs", func() bool {
+		return strings.Contains(c.ask(t, 1, "", "compose", "run", "-f", file, "setup").String(), "exit code 0")
+	})
+	c.must(t, 1, "compose", "down", "-f", file)
+	c.awaitGone(t, 1, "deployment/done/setup")
+	c.must(t, 1, "delete", "volume/done/data", "--yes")
 }
 
 func (c *cluster) signalsReachCommands(t *testing.T) {

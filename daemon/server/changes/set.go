@@ -21,6 +21,8 @@ type Set struct {
 	Mode    admit.Mode
 	// Authored says that the caller wrote the edits. Those of a rollback or a fork only repeat earlier specs.
 	Authored bool
+	// OneOff says that the edits are for a one-off command. They take no turn, and are no revision of their project.
+	OneOff bool
 	// OnTerminal says that a person reads the answer on a terminal, so that it may show a generated password.
 	OnTerminal bool
 	// Record has the note for the audit trail, if there is one. A note that ends another change set needs no edits.

@@ -35,7 +35,7 @@ func (s Set) whole() *order.Draft {
 	if s.Whole != nil {
 		return s.Whole
 	}
-	if s.Message == api.OneOffNote {
+	if s.OneOff {
 		return nil
 	}
 

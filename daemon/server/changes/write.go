@@ -178,8 +178,9 @@ func (w Writer) commit(ctx context.Context, who string, set Set, p admit.Prepare
 			}
 			return refusal == nil && look(c)
 		}
-		write := peer.Write{Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Whole: set.Whole, Look: permitted}
-		a, err = w.Core.Write(ctx, write)
+		a, err = w.Core.Write(ctx, peer.Write{
+			Author: who, Message: set.Message, Edits: p.Edits, Audit: origin, Whole: set.Whole, OneOff: set.OneOff, Look: permitted,
+		})
 		if err == nil && refusal != nil {
 			a.Err = refusal
 		}

@@ -24,7 +24,7 @@ func History(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors api
 		e := &apiv1.HistoryEntry{
 			Key: rpc.KeyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: admit.SetName(r.Set), Author: r.Author,
 			TimeMs: ms, Message: r.Message, Refused: r.Refused, Deletes: r.Deletes, Current: slices.Contains(heads, r.Change) && !o.Deleted(),
-			Rev: version.Name, Changes: changesOf(r, version),
+			Rev: version.Name, Changes: changesOf(r, version), CreatedForOneOff: len(r.Parents) == 0 && !o.Deleted() && peer.IsForOneOff(r),
 		}
 		if req.GetDiff() {
 			e.Diff = diffOf(r, version)

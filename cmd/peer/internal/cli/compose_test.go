@@ -10,7 +10,6 @@ import (
 
 	"connectrpc.com/connect"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/exit"
@@ -95,8 +94,8 @@ func TestComposeRunWaitsForTheDependenciesThatItStarts(t *testing.T) {
 
 	o := f.run(t, "compose", "run", "web", "migrate")
 	o.wantErr(t, exit.Error, "the command has not run", "it crashes")
-	if got := editedKeys(applied); got != "deployment/shop/db service/shop/db" || applied.GetMessage() != api.OneOffNote {
-		t.Errorf("it applies %s as %q, want only the dependency", got, applied.GetMessage())
+	if got := editedKeys(applied); got != "deployment/shop/db service/shop/db" || !applied.GetOneOff() {
+		t.Errorf("it applies %s with the mark %t, want only the dependency, marked as one-off", got, applied.GetOneOff())
 	}
 	if last() != nil || o.out != "" {
 		t.Errorf("it has run %v and printed %q, want neither", last(), o.out)
@@ -115,7 +114,9 @@ func TestAnOldPeerRunsNoOtherImageThanItIsAskedFor(t *testing.T) {
 		old := &apiv1.Object{Key: &apiv1.Key{Name: "m2"}, Status: map[string]string{"status.version": `"0.4.0"`}}
 		return &apiv1.GetResponse{Objects: []*apiv1.Object{old}}, nil
 	}
-	for _, line := range []string{"run --like shop/web --image web:2 -- migrate", "compose run -n shop web migrate"} {
+	for _, line := range []string{
+		"run --like shop/web --image web:2 -- migrate", "compose run -n shop web migrate", "update deployment/shop/web -c app",
+	} {
 		f.run(t, strings.Fields(line)...).wantErr(t, exit.Error, "the peer of m2 is too old")
 	}
 }

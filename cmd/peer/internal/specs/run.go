@@ -40,7 +40,7 @@ func (r *RunFiles) AddFlags(cmd *cobra.Command) {
 	f.StringArrayVarP(&r.from.files, "filename", "f", nil, "a Compose file; may be repeated")
 	r.from.composeFlags(cmd)
 	f.BoolVar(&r.noDeps, "no-deps", false, "start no dependencies, and wait for none")
-	f.StringVar(&r.pull, "pull", "missing", "always looks up the service's tag again")
+	f.StringVar(&r.pull, "pull", "missing", "when to look up the service's tag: missing (only if it is not deployed) or always")
 	f.StringVar(&r.session.Builder, "builder", "", "docker, podman or buildah (default: the first that works)")
 	f.Var(command.Duration{To: &r.session.Timeout}, "timeout", "how long the dependencies may make no progress")
 	r.parts.AddYesFlag(cmd)
@@ -126,7 +126,9 @@ func (r *RunFiles) read(ctx context.Context, wanted compose.RunOptions) (*compos
 func (r *RunFiles) startDependencies(ctx context.Context, plan *compose.Run) error {
 	t := r.parts.Term
 	if len(plan.Edits) > 0 {
-		request := &apiv1.ApplyRequest{Edits: plan.Edits, Message: api.OneOffNote, Author: r.session.Author, NoSnapshot: true}
+		request := &apiv1.ApplyRequest{
+			Edits: plan.Edits, OneOff: true, Message: "for a one-off command", Author: r.session.Author, NoSnapshot: true,
+		}
 		done, err := r.session.Peer.Apply(ctx, request)
 		if err != nil {
 			return client.AsError(err)
