@@ -130,7 +130,7 @@ func runsInPod(hook, owner settings) bool {
 // sharePod gives a hook the [podSettings] of its service.
 func sharePod(at place, hook, owner settings) {
 	for _, name := range podSettings {
-		if name == "network_mode" && hook[name] == "none" { // that is a setting of one container
+		if hook["network_mode"] == "none" && (name == "network_mode" || name == "networks") { // one container can do without a network
 			continue
 		}
 		if !reflect.DeepEqual(hook[name], owner[name]) {
@@ -197,6 +197,9 @@ func dropIdentity(hook, owner settings) {
 	}
 	hook["labels"] = labels
 
+	if hook["network_mode"] != nil && reflect.DeepEqual(hook["networks"], owner["networks"]) { // the two exclude each other
+		delete(hook, "networks")
+	}
 	networks, _ := hook["networks"].(settings)
 	inherited, _ := owner["networks"].(settings)
 	networks = maps.Clone(networks)

@@ -156,7 +156,9 @@ func TestThePreStartHooksOfAHostAndOfAJobRunBeforeThem(t *testing.T) {
 }
 
 func TestAPreStartHookWithoutANetworkGetsNone(t *testing.T) {
-	converts(t, `a: {image: a, pre_start: [{command: [x], network_mode: none, per_replica: true}]}`, map[string]string{
-		"Deployment/a spec.containers.pre-start-01.security.noNetwork": "true", "Deployment/a " + app + "security.noNetwork": "",
+	const hooks = `[{command: [x], network_mode: none}, {command: [x], network_mode: none, per_replica: true}]`
+	converts(t, `a: {image: a, networks: [default], pre_start: `+hooks+`}`, map[string]string{
+		"Job/a-pre-start-1 " + app + "security.noNetwork":              "true",
+		"Deployment/a spec.containers.pre-start-02.security.noNetwork": "true", "Deployment/a " + app + "security.noNetwork": "",
 	})
 }
