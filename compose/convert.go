@@ -165,6 +165,7 @@ func (p *conversion) joinPods() {
 func (p *conversion) storeVariables() {
 	p.findShownCredentials()
 	p.storeVariants()
+	p.labelPreStartCredentials()
 	p.remember()
 
 	p.settleReferences()

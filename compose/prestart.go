@@ -12,6 +12,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 )
 
 // A pre_start hook is a whole container, which the loader has completed with the settings of its service. It becomes a service of its
@@ -289,4 +291,29 @@ func addInitContainer(job api.Fields, at string, shared api.Fields) {
 
 	joinContainer(job, at, shared)
 	shared[at+"role"] = api.Str(host.RoleInit)
+}
+
+// credentialsLabel holds a version of the credentials that a pre_start job gets. Its service restarts for a changed one, so it runs again.
+const credentialsLabel = "spec.labels.compose-credentials"
+
+// labelPreStartCredentials sets that label. A generated value counts as unchanged, since it is not known at the first apply.
+func (p *conversion) labelPreStartCredentials() {
+	for _, s := range p.source.Services {
+		if s.Extensions[preStartOf] == nil {
+			continue
+		}
+
+		f := p.Objects[p.workload(s)]
+		var values []string
+		for _, use := range pod.SecretUses(p.Namespace, f) {
+			isKept := slices.Contains(p.vars.stored.names, use.Name) && !p.vars.stored.secret.Has(api.Child(secret.Generate, use.Name))
+			isGiven := isKept || p.newValues().Has(api.Child(secret.Values, use.Name))
+			if secret.IsVariables(use.Secret) && secret.NamesCredential(use.Name) && isGiven {
+				values = append(values, p.afterApply(referenceTo(use.Name)))
+			}
+		}
+		if len(values) > 0 {
+			f[credentialsLabel] = api.Str(p.vars.version(api.List(unique(values)...)))
+		}
+	}
 }

@@ -47,6 +47,8 @@ type Run struct {
 	Omitted, Notes []string
 	// builds has the project's builds, by the name that stands for the result in the specs.
 	builds map[string]Build
+	// awaitedJobs lists the deployed jobs among the dependencies.
+	awaitedJobs []awaitedJob
 }
 
 // ReadRun reads the files, and plans a one-off command. It needs o.Cluster, and leaves the builds to [Run.Build]. It reads all selected
@@ -107,11 +109,18 @@ func (r *Run) deferBuild(_ context.Context, b Build) (string, error) {
 	return name, nil
 }
 
-// Build builds the images of the command and of the missing dependencies. The function is that of [Options.Build].
+// Build builds the images of the command and of its dependencies. The function is that of [Options.Build]. It fails if the command
+// awaits a deployed job that the files have changed, since the command would find the results of the old one.
 func (r *Run) Build(ctx context.Context, build func(context.Context, Build) (string, error)) (err error) {
 	uses := []imageUse{{fields: r.Spec, path: api.Child("spec.containers", r.Container) + ".image"}}
+	var specs []api.Fields
 	for _, e := range r.Edits {
-		fields := api.Fields(e.GetFields())
+		specs = append(specs, e.GetFields())
+	}
+	for _, j := range r.awaitedJobs {
+		specs = append(specs, j.wanted)
+	}
+	for _, fields := range specs {
 		for _, container := range fields.Keys("spec.containers") {
 			uses = append(uses, imageUse{fields: fields, path: api.Child("spec.containers", container) + ".image"})
 		}
@@ -131,6 +140,12 @@ func (r *Run) Build(ctx context.Context, build func(context.Context, Build) (str
 		}
 		use.fields[use.path] = api.Str(built[name])
 	}
+
+	for _, j := range r.awaitedJobs {
+		if err := j.check(); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -144,7 +159,7 @@ type runPlanner struct {
 
 	// deployed is the result of [deployedIn].
 	deployed map[api.Key]*apiv1.Object
-	// missing lists the dependencies that get created.
+	// missing lists the dependencies that get created, or that earlier runs have created.
 	missing []api.Key
 	// variables has the fields that the project's secret lacks.
 	variables api.Fields

@@ -23,6 +23,8 @@ type runShop struct {
 	dir string
 	// built lists the images that were built.
 	built []string
+	// createdByRuns lists the objects that runs have written.
+	createdByRuns []api.Key
 }
 
 func newRunShop(t *testing.T, files ...string) *runShop {
@@ -57,6 +59,11 @@ func (s *runShop) Get(ctx context.Context, r *apiv1.GetRequest) (*apiv1.GetRespo
 		all.Objects = append(all.Objects, &apiv1.Object{Key: client.KeyTo(key), Fields: f, Status: api.Fields{"status.ready": "1"}})
 	}
 	return all, nil
+}
+
+func (s *runShop) History(_ context.Context, r *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error) {
+	entry := &apiv1.HistoryEntry{CreatedForOneOff: slices.Contains(s.createdByRuns, client.KeyOf(r.GetKey()))}
+	return &apiv1.HistoryResponse{Entries: []*apiv1.HistoryEntry{entry}}, nil
 }
 
 func (s *runShop) options() Options {
@@ -109,6 +116,7 @@ func (s *runShop) run(wanted RunOptions) *Run {
 	for _, e := range run.Edits {
 		if e.GetKind() != apiv1.EditKind_EDIT_KIND_SWITCH {
 			s.put(client.KeyOf(e.GetKey()), e.GetFields())
+			s.createdByRuns = append(s.createdByRuns, client.KeyOf(e.GetKey()))
 		}
 	}
 	return run
@@ -314,5 +322,29 @@ services:
 	}
 	if run := s.run(RunOptions{Service: "web", Container: "pre-start-02"}); !run.Spec.Has("spec.containers.pre-start-02.image") {
 		t.Error("the spec lacks the hook that the command names")
+	}
+}
+
+func TestARunNeverReliesOnAnOutdatedJob(t *testing.T) {
+	file := func(schema string) string {
+		return `services: {migrate: {image: a, command: [` + schema + `]},
+  test: {image: a, profiles: [ci], depends_on: {migrate: {condition: service_completed_successfully}}}}`
+	}
+	migrate := api.Key{Kind: "Job", Namespace: "p", Name: "migrate"}
+	s := newRunShop(t, "compose.yaml", file("one"))
+	s.run(RunOptions{Service: "test"})
+
+	s.write("compose.yaml", file("two"))
+	if run := s.run(RunOptions{Service: "test"}); s.cluster[migrate][app+"args"] != `["two"]` || !slices.Contains(run.Required, migrate) {
+		t.Errorf("the job of an earlier run is %v, and the command awaits %v", s.cluster[migrate], run.Required)
+	}
+
+	s.deploy()
+	s.wantEdits(s.run(RunOptions{Service: "test"}).Edits, "")
+	s.write("compose.yaml", file("three"))
+	run, err := ReadRun(t.Context(), s.options(), RunOptions{Service: "test"})
+	s.must(err)
+	if err := run.Build(t.Context(), s.options().Build); err == nil || !strings.Contains(err.Error(), "job/p/migrate, which has changed") {
+		t.Errorf("after a deploy: got %v, want a refusal", err)
 	}
 }

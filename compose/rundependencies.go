@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 	netservice "starling.dev/starling/netstack/service"
@@ -22,7 +24,7 @@ const withoutDependencies = "run `peer deploy` first, or add --no-deps"
 
 // findDependencies walks the dependencies of the service. A deployed one has those of its deployed spec, too. As in Docker, the
 // service's own pre_start hooks don't run. They have no dependencies beside those of the service.
-func (r *runPlanner) findDependencies(context.Context) error {
+func (r *runPlanner) findDependencies(ctx context.Context) error {
 	if r.options.NoDeps {
 		return nil
 	}
@@ -44,8 +46,12 @@ func (r *runPlanner) findDependencies(context.Context) error {
 		seen[key] = true
 		queue = slices.Concat(queue, requiredBy(r.project.Objects[key]), requiredBy(r.deployed[key].GetFields()))
 
-		mustBeReady := slices.Contains(ready, key.String())
-		switch isStarted := r.start(key); {
+		isStarted, err := r.start(ctx, key)
+		if err != nil {
+			return err
+		}
+
+		switch mustBeReady := slices.Contains(ready, key.String()); {
 		case isStarted && !mustBeReady && slices.Contains(direct, key):
 			r.Wanted = append(r.Wanted, key)
 		case isStarted, mustBeReady && !isUp(r.deployed[key]):
@@ -65,19 +71,58 @@ func requiredBy(f api.Fields) (keys []api.Key) {
 	return keys
 }
 
-// start plans the start of a workload, and reports whether it needs one.
-func (r *runPlanner) start(key api.Key) bool {
-	old := r.deployed[key]
-	switch {
-	case old == nil && r.project.Objects[key] != nil:
-		r.missing = append(r.missing, key)
-	case api.Fields(old.GetFields()).String("lifecycle.target") == api.TargetStopped:
+// start plans the start of a workload, and reports whether it needs one. One that only earlier runs have written follows the files.
+func (r *runPlanner) start(ctx context.Context, key api.Key) (bool, error) {
+	old, wanted := api.Fields(r.deployed[key].GetFields()), r.project.Objects[key]
+	if old.String("lifecycle.target") == api.TargetStopped {
 		to := &apiv1.SwitchTo{Target: api.TargetReady}
 		r.Edits = append(r.Edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: client.KeyTo(key), SwitchTo: to})
-	default:
-		return false
+		return true, nil
 	}
-	return true
+	if wanted == nil {
+		return false, nil
+	}
+
+	isOurs, err := r.belongsToRuns(ctx, key)
+	if isOurs {
+		r.missing = append(r.missing, key)
+	} else if kinds.Catalog().Table(key.Kind).RunsToEnd {
+		r.awaitedJobs = append(r.awaitedJobs, awaitedJob{key: key, deployed: old, wanted: wanted})
+	}
+	return isOurs, err
+}
+
+// belongsToRuns reports whether a workload is missing, or was created by a run and is part of no deploy since.
+func (r *runPlanner) belongsToRuns(ctx context.Context, key api.Key) (bool, error) {
+	if r.deployed[key] == nil {
+		return true, nil
+	}
+
+	list := api.Fields(r.deployed[config.Key(key.Namespace, inventory)].GetFields())
+	history, hasHistory := r.cluster.(Historian)
+	if !hasHistory || slices.Contains(strings.Fields(list.String(inventoryField)), lineOf(key)) {
+		return false, nil
+	}
+	return wasCreatedByRun(ctx, history, key)
+}
+
+// awaitedJob is a deployed job that a command depends on, with its fields in the cluster and in the files.
+type awaitedJob struct {
+	key              api.Key
+	deployed, wanted api.Fields
+}
+
+// check fails if the files give the job other work than it has done. Their images must have been built.
+func (j awaitedJob) check() error {
+	work := []string{filesLabel, "spec.containers.*.image", "spec.containers.*.command", "spec.containers.*.args", "spec.containers.*.env.*"}
+	for _, path := range slices.Concat(j.deployed.Paths(), j.wanted.Paths()) {
+		isWork := slices.ContainsFunc(work, func(pattern string) bool { return api.Match(pattern, path) })
+		if isWork && j.deployed[path] != j.wanted[path] {
+			return fmt.Errorf("the command depends on %s, which has changed in %s, and a run repeats no deployed job; %s",
+				j.key, path, withoutDependencies)
+		}
+	}
+	return nil
 }
 
 // isUp reports whether a deployment has a ready pod, or a job has succeeded.
@@ -99,7 +144,11 @@ func (r *runPlanner) addDependencies(ctx context.Context) error {
 		for _, need := range pod.Volumes(key, r.project.Objects[key]) {
 			r.create(&r.Edits, need.Key)
 		}
-		r.create(&r.Edits, key)
+		edit := creation(key, r.project.Objects[key])
+		if old := r.deployed[key]; old != nil {
+			edit.Seen = api.Seen(old.GetId(), old.GetRev())
+		}
+		r.Edits = append(r.Edits, edit)
 	}
 	return nil
 }
@@ -141,7 +190,9 @@ func (r *runPlanner) addNetwork(context.Context) error {
 		created = append(created, r.project.Objects[key])
 	}
 	for _, key := range r.deployedWorkloads() {
-		deployed = append(deployed, r.deployed[key].GetFields())
+		if !slices.Contains(r.missing, key) {
+			deployed = append(deployed, r.deployed[key].GetFields())
+		}
 	}
 
 	for _, key := range r.project.Keys() {
@@ -183,13 +234,18 @@ func (p *Project) StartedByRuns(ctx context.Context, c Historian, known []api.Ke
 		if holdsData(key) || slices.Contains(p.spared, key) || slices.Contains(known, key) {
 			continue
 		}
-		got, err := c.History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key)})
+		created, err := wasCreatedByRun(ctx, c, key)
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(got.GetEntries(), (*apiv1.HistoryEntry).GetCreatedForOneOff) {
+		if created {
 			keys = append(keys, key)
 		}
 	}
 	return keys, nil
+}
+
+func wasCreatedByRun(ctx context.Context, c Historian, key api.Key) (bool, error) {
+	got, err := c.History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key)})
+	return slices.ContainsFunc(got.GetEntries(), (*apiv1.HistoryEntry).GetCreatedForOneOff), err
 }

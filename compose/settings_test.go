@@ -187,3 +187,20 @@ func TestAnExtensionAtTheTopIsLeftOutUnlessAServiceHasIt(t *testing.T) {
 		t.Errorf("left out: %s", got)
 	}
 }
+
+func TestAPreStartRunsAgainOnlyForAChangedCredential(t *testing.T) {
+	const services = `a: {image: a, environment: {T: "${API_TOKEN}"}, pre_start: [{command: [render]}]}`
+	c, hook := cluster{}, api.Key{Kind: "Job", Namespace: "p", Name: "a-pre-start-1"}
+	specAfter := func(environment ...string) string {
+		c.applyAll(t, services, environment...)
+		return fmt.Sprint(c[hook])
+	}
+
+	first := specAfter("API_TOKEN=the-first-token")
+	if specAfter("API_TOKEN=the-first-token") != first || specAfter() != first {
+		t.Error("the job changes although its credential stays")
+	}
+	if specAfter("API_TOKEN=the-second-token") == first {
+		t.Error("the job stays although its credential changes")
+	}
+}

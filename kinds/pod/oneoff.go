@@ -87,7 +87,7 @@ func (o OneOff) Fields() (spec api.Fields, unmounted []string, fault *api.Error)
 		}
 	}
 	if !HasVolumes(spec) { // with volumes, it needs the same leases as their other users
-		spec["spec.onLoss"] = api.Str(LossReplace)
+		delete(spec, "spec.onLoss")
 	}
 	return spec, unmounted, nil
 }

@@ -38,7 +38,7 @@ func TestAOneOffPodHasOnlyTheMeansOfItsApp(t *testing.T) {
 		volumes         bool
 		want, unmounted string
 	}{
-		{false, `onLoss: replace, containers: {app: {` + kept + `, mounts: {site: {path: /site, config: site}, ` + safe + `}}}`,
+		{false, `containers: {app: {` + kept + `, mounts: {site: {path: /site, config: site}, ` + safe + `}}}`,
 			"/db /media /nfs /own /site"},
 		{true, `onLoss: failover, require: {node.hostname: m2},
   containers: {app: {` + kept + `, mounts: {own: {path: /own, volume: web-own}, ` + safe + `, ` + data + `}}}`, ""},
@@ -65,7 +65,7 @@ func TestAOneOffPodHasNoHooksOfItsApp(t *testing.T) {
 	app := oneOffSpec(t, `containers: {app: {image: a, postStart: {join: {command: [join], env: {A: b}}},
   preStop: {leave: {command: [leave]}}}}`)
 	got, _, fault := OneOff{Spec: app, Container: "app", Holder: "m1"}.Fields()
-	want := oneOffSpec(t, `oneOff: m1, restart: never, stop: {signal: SIGTERM}, onLoss: replace, containers: {app: {image: a}}`)
+	want := oneOffSpec(t, `oneOff: m1, restart: never, stop: {signal: SIGTERM}, containers: {app: {image: a}}`)
 	if fault != nil || !maps.Equal(got, want) {
 		t.Errorf("%v; the spec differs in %v", fault, api.Diff(want, got))
 	}

@@ -169,7 +169,7 @@ func runExec(ctx context.Context, c *command.Parts, start *apiv1.ExecStart, stdi
 
 // attend connects a started command to the terminal until it exits. If ctx ends first, attend interrupts the command.
 func (s *execStream) attend(ctx context.Context, t *terminal.Terminal, start *apiv1.ExecStart, stdin bool) error {
-	s.forwardInterrupt(ctx)
+	s.forwardInterrupt(ctx, start.GetSpec())
 
 	if start.GetTty() {
 		restore, err := rawTerminal(ctx, t, s)
