@@ -47,8 +47,6 @@ type Run struct {
 	Omitted, Notes []string
 	// builds has the project's builds, by the name that stands for the result in the specs.
 	builds map[string]Build
-	// awaitedJobs lists the deployed jobs among the dependencies.
-	awaitedJobs []awaitedJob
 }
 
 // ReadRun reads the files, and plans a one-off command. It needs o.Cluster, and leaves the builds to [Run.Build]. It reads all selected
@@ -109,18 +107,11 @@ func (r *Run) deferBuild(_ context.Context, b Build) (string, error) {
 	return name, nil
 }
 
-// Build builds the images of the command and of its dependencies. The function is that of [Options.Build]. It fails if the command
-// awaits a deployed job that the files have changed, since the command would find the results of the old one.
+// Build builds the images of the command and of its dependencies. The function is that of [Options.Build].
 func (r *Run) Build(ctx context.Context, build func(context.Context, Build) (string, error)) (err error) {
 	uses := []imageUse{{fields: r.Spec, path: api.Child("spec.containers", r.Container) + ".image"}}
-	var specs []api.Fields
 	for _, e := range r.Edits {
-		specs = append(specs, e.GetFields())
-	}
-	for _, j := range r.awaitedJobs {
-		specs = append(specs, j.wanted)
-	}
-	for _, fields := range specs {
+		fields := api.Fields(e.GetFields())
 		for _, container := range fields.Keys("spec.containers") {
 			uses = append(uses, imageUse{fields: fields, path: api.Child("spec.containers", container) + ".image"})
 		}
@@ -139,12 +130,6 @@ func (r *Run) Build(ctx context.Context, build func(context.Context, Build) (str
 			}
 		}
 		use.fields[use.path] = api.Str(built[name])
-	}
-
-	for _, j := range r.awaitedJobs {
-		if err := j.check(); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -200,6 +185,19 @@ func (r *runPlanner) create(edits *[]*apiv1.Edit, key api.Key) {
 	if fields != nil && r.deployed[key] == nil && !slices.ContainsFunc(slices.Concat(r.Edits, r.Objects), isPlanned) {
 		*edits = append(*edits, creation(key, fields))
 	}
+}
+
+// write adds the edit that creates or replaces an object of a dependency, unless that is planned.
+func (r *runPlanner) write(key api.Key) {
+	if slices.ContainsFunc(r.Edits, func(e *apiv1.Edit) bool { return client.KeyOf(e.GetKey()) == key }) {
+		return
+	}
+
+	edit := creation(key, r.project.Objects[key])
+	if old := r.deployed[key]; old != nil {
+		edit.Seen = api.Seen(old.GetId(), old.GetRev())
+	}
+	r.Edits = append(r.Edits, edit)
 }
 
 // creation returns an edit that fails as overtaken if the object exists.

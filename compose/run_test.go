@@ -342,9 +342,22 @@ func TestARunNeverReliesOnAnOutdatedJob(t *testing.T) {
 	s.deploy()
 	s.wantEdits(s.run(RunOptions{Service: "test"}).Edits, "")
 	s.write("compose.yaml", file("three"))
-	run, err := ReadRun(t.Context(), s.options(), RunOptions{Service: "test"})
-	s.must(err)
-	if err := run.Build(t.Context(), s.options().Build); err == nil || !strings.Contains(err.Error(), "job/p/migrate, which has changed") {
-		t.Errorf("after a deploy: got %v, want a refusal", err)
+	s.refuses("test", "job/p/migrate, which has changed")
+}
+
+func TestARunTakesADeployedJobWithABuildAsItIs(t *testing.T) {
+	s := newRunShop(t, "compose.yaml", `services: {migrate: {build: .},
+  web: {build: ., depends_on: {migrate: {condition: service_completed_successfully}}}}`)
+	s.deploy()
+	if run := s.run(RunOptions{Service: "web"}); !strings.Contains(strings.Join(run.Notes, " "), "job/p/migrate has run with its deployed") {
+		t.Errorf("the notes are %q", run.Notes)
 	}
+}
+
+func TestADependencyOfRunsFollowsItsMountedFiles(t *testing.T) {
+	s := newRunShop(t, "a.sql", "one", "compose.yaml", `services: {db: {image: a, volumes: ["./a.sql:/a.sql:ro"]},
+  test: {image: a, depends_on: [db]}}`)
+	s.run(RunOptions{Service: "test"})
+	s.write("a.sql", "two")
+	s.wantEdits(s.run(RunOptions{Service: "test"}).Edits, "deployment/db secret/compose-a-sql")
 }

@@ -84,12 +84,15 @@ func (r *runPlanner) start(ctx context.Context, key api.Key) (bool, error) {
 	}
 
 	isOurs, err := r.belongsToRuns(ctx, key)
-	if isOurs {
+	switch {
+	case err != nil:
+		return false, err
+	case isOurs:
 		r.missing = append(r.missing, key)
-	} else if kinds.Catalog().Table(key.Kind).RunsToEnd {
-		r.awaitedJobs = append(r.awaitedJobs, awaitedJob{key: key, deployed: old, wanted: wanted})
+	case kinds.Catalog().Table(key.Kind).RunsToEnd:
+		return false, r.checkJob(key, old, wanted)
 	}
-	return isOurs, err
+	return isOurs, nil
 }
 
 // belongsToRuns reports whether a workload is missing, or was created by a run and is part of no deploy since.
@@ -106,20 +109,21 @@ func (r *runPlanner) belongsToRuns(ctx context.Context, key api.Key) (bool, erro
 	return wasCreatedByRun(ctx, history, key)
 }
 
-// awaitedJob is a deployed job that a command depends on, with its fields in the cluster and in the files.
-type awaitedJob struct {
-	key              api.Key
-	deployed, wanted api.Fields
-}
-
-// check fails if the files give the job other work than it has done. Their images must have been built.
-func (j awaitedJob) check() error {
+// checkJob fails if the files give a deployed job other work than it has done, since the command would find the results of the old one.
+// A build can't be compared: on another computer, the same files give another digest.
+func (r *runPlanner) checkJob(key api.Key, deployed, wanted api.Fields) error {
 	work := []string{filesLabel, "spec.containers.*.image", "spec.containers.*.command", "spec.containers.*.args", "spec.containers.*.env.*"}
-	for _, path := range slices.Concat(j.deployed.Paths(), j.wanted.Paths()) {
+	for _, path := range slices.Concat(wanted.Paths(), deployed.Paths()) {
 		isWork := slices.ContainsFunc(work, func(pattern string) bool { return api.Match(pattern, path) })
-		if isWork && j.deployed[path] != j.wanted[path] {
+		_, isBuilt := r.builds[wanted.String(path)]
+
+		switch {
+		case !isWork || deployed[path] == wanted[path]:
+		case isBuilt:
+			r.Notes = unique(append(r.Notes, fmt.Sprintf("%s has run with its deployed image; `peer deploy` runs it with a new build", key)))
+		default:
 			return fmt.Errorf("the command depends on %s, which has changed in %s, and a run repeats no deployed job; %s",
-				j.key, path, withoutDependencies)
+				key, path, withoutDependencies)
 		}
 	}
 	return nil
@@ -144,11 +148,7 @@ func (r *runPlanner) addDependencies(ctx context.Context) error {
 		for _, need := range pod.Volumes(key, r.project.Objects[key]) {
 			r.create(&r.Edits, need.Key)
 		}
-		edit := creation(key, r.project.Objects[key])
-		if old := r.deployed[key]; old != nil {
-			edit.Seen = api.Seen(old.GetId(), old.GetRev())
-		}
-		r.Edits = append(r.Edits, edit)
+		r.write(key)
 	}
 	return nil
 }

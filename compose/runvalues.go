@@ -62,7 +62,7 @@ func (r *runPlanner) differs(ctx context.Context, key api.Key) (bool, error) {
 func (r *runPlanner) refuseSharedFiles(f api.Fields, mount, remedy string) error {
 	key := volume.Key(r.project.Namespace, f.String(mount+".volume"))
 	for _, other := range r.deployedWorkloads() {
-		if r.keepsMounted(other, key) {
+		if r.keepsMounted(other, key) && !slices.Contains(r.missing, other) {
 			const format = "the files for %s have changed, and %s would get them too, since it shares the writable %s; %s"
 			return fmt.Errorf(format, f.String(mount+".path"), other, key, remedy)
 		}
@@ -93,15 +93,22 @@ func (r *runPlanner) storeValues(ctx context.Context, workload api.Key) error {
 			return err
 		case !differs:
 			continue
-		case r.deployed[key] != nil:
+		case r.deployed[key] != nil && (!secret.IsMounted(key) || r.isUsedByOthers(key)):
 			return fmt.Errorf("%s needs other files than %s has, and a run changes no stored ones; %s", workload, key, withoutDependencies)
 		}
 		if err := r.refuseSharedFiles(f, mount, withoutDependencies); err != nil {
 			return err
 		}
-		r.create(&r.Edits, key)
+		r.write(key)
 	}
 	return nil
+}
+
+// isUsedByOthers reports whether a deployed workload uses a secret, beside the dependencies that the run writes.
+func (r *runPlanner) isUsedByOthers(source api.Key) bool {
+	return slices.ContainsFunc(r.deployedWorkloads(), func(key api.Key) bool {
+		return !slices.Contains(r.missing, key) && slices.Contains(pod.Sources(key.Namespace, r.deployed[key].GetFields()), source)
+	})
 }
 
 // sourceAt returns the mount and its secret if a field names one.

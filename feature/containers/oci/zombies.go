@@ -14,8 +14,8 @@ import (
 // anyChild is -1, as the first argument of a wait. The children have other IDs in their container than here.
 const anyChild = 1<<64 - 1
 
-// collectAndKill makes a stopped process collect a number of dead children, and kills it. If the process makes no system call, collectAndKill
-// blocks until the caller kills it. If it can't be traced, its children stay zombies.
+// collectAndKill makes a stopped process collect a number of dead children, and kills it. If the process makes no system call,
+// collectAndKill blocks until the caller kills it. If it can't be traced, its children stay zombies.
 func collectAndKill(pid int, children int) {
 	runtime.LockOSThread() // a tracer is a thread
 	defer runtime.UnlockOSThread()

@@ -135,5 +135,13 @@ func TestARollbackGivesNoFileTheFormerValueOfACredentialThatStays(t *testing.T) 
 		if (fault != nil) != isRefused {
 			t.Errorf("back to %s: got %v, want a refusal: %v", earlier, fault, isRefused)
 		}
+
+		delete(k.now, web)
+		_, _, fault = k.Keep([]peer.Edit{
+			apply(key, api.Fields{"spec.values.value": api.Str(earlier)}), apply(web, mounting("secret", key.Name, "value")),
+		})
+		if (fault != nil) != isRefused {
+			t.Errorf("back to %s, with a workload that comes back: got %v, want a refusal: %v", earlier, fault, isRefused)
+		}
 	}
 }

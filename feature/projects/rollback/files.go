@@ -85,6 +85,7 @@ type changedMount struct {
 	workload      api.Key
 	path, only    string
 	before, after map[string]string
+	isNew         bool // the workload lacks it today
 }
 
 func (k Credentials) changedMounts(edits []peer.Edit) (list []changedMount) {
@@ -92,13 +93,13 @@ func (k Credentials) changedMounts(edits []peer.Edit) (list []changedMount) {
 	for _, key := range slices.SortedFunc(maps.Keys(next), api.Key.Compare) {
 		for _, mount := range mountsOf(next[key]) {
 			from, to := sourceOf(key, k.now[key], mount), sourceOf(key, next[key], mount)
-			if from == (api.Key{}) || secret.IsVariables(to) || (from == to && maps.Equal(k.now[from], next[to])) {
+			if to == (api.Key{}) || secret.IsVariables(to) || (from == to && maps.Equal(k.now[from], next[to])) {
 				continue
 			}
 
 			list = append(list, changedMount{
 				workload: key, path: next[key].String(mount + ".path"), only: next[key].String(mount + ".file"),
-				before: k.filesIn(from, k.now[from]), after: k.filesIn(to, next[to]),
+				before: k.filesIn(from, k.now[from]), after: k.filesIn(to, next[to]), isNew: from == api.Key{},
 			})
 		}
 	}
@@ -108,7 +109,7 @@ func (k Credentials) changedMounts(edits []peer.Edit) (list []changedMount) {
 // nameFiles names the mounted files to which some edits give a credential that they don't have today.
 func (k Credentials) nameFiles(edits []peer.Edit) (notes []string) {
 	for _, m := range k.changedMounts(edits) {
-		if names := withOtherCredentials(m.before, m.after, m.only); len(names) > 0 {
+		if names := withOtherCredentials(m.before, m.after, m.only); len(names) > 0 && !m.isNew {
 			notes = append(notes, fmt.Sprintf("%s: the earlier credentials are back in %s, at %s", m.workload, strings.Join(names, ", "), m.path))
 		}
 	}

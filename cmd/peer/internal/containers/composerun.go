@@ -17,8 +17,8 @@ deployed keeps its digest, unless you give --pull always. The command goes to th
 variables, files and named volumes, but no ports, probes or hooks, and its pre_start does not run. Its volumes must be on
 one machine. While a pod of the service runs or is about to, you must name a command.
 
-Dependencies that are missing or stopped start first, and stay until "peer compose down". A service that exists is
-never changed, nor is a stored variable or file: the run fails if it would have to. The pod's own variables and files
+Dependencies that are missing or stopped start first, and stay until "peer compose down". A deployed service is
+never changed, nor are its variables and files: the run fails if it would have to. The pod's own variables and files
 are erased with it. No revision of the project results.
 
 In a directory without Compose files, -n PROJECT runs the service as it is deployed, and starts no dependencies.

@@ -12,8 +12,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 )
 
-const interruptHelp = "Ctrl-C and SIGTERM are passed on to the command. It is killed at a second Ctrl-C, or five seconds later, unless a\n" +
-	"Compose file gives it a longer stop_grace_period."
+const interruptHelp = "Ctrl-C and SIGTERM are passed on to the command. It is killed at a second Ctrl-C, or five seconds later,\n" +
+	"unless a Compose file gives it a longer stop_grace_period."
 
 // interruptGrace is how long a command may run after a signal. It is short, since a person waits, and older peers drop the signal.
 const interruptGrace = 5 * time.Second

@@ -138,7 +138,7 @@ func (r *RunFiles) startDependencies(ctx context.Context, plan *compose.Run) err
 	}
 
 	if err := r.await(ctx, plan.Required); err != nil {
-		const remedy = "A run changes no service that exists. `peer deploy` gives it the current files, and --no-deps runs the command without it"
+		const remedy = "A run changes no deployed service. `peer deploy` gives it the current files, and --no-deps runs the command without it"
 		return fmt.Errorf("a dependency is not ready, so the command has not run: %w\n%s", err, remedy)
 	}
 	if err := r.await(ctx, plan.Wanted); err != nil && ctx.Err() == nil { // it may be waiting for this very command
