@@ -12,7 +12,8 @@ import (
 )
 
 // resetEdit replaces the table with an empty one. It shares its transaction with the first forwards, so that a table
-// of an earlier release is replaced without refusing a connection.
+// of an earlier release is replaced without refusing a connection. A packet that passes during that transaction may miss the rules of
+// both tables. So the new one drops the packets that it can't forward, so that clients try again, until a [refuseEdit] follows.
 type resetEdit struct{ cfg Config }
 
 func (resetEdit) cost() int { return 1 }
@@ -20,6 +21,18 @@ func (resetEdit) cost() int { return 1 }
 func (e resetEdit) write(conn *nftables.Conn, _ *content) error { return writeFixed(conn, e.cfg) }
 
 func (resetEdit) note(*content) {}
+
+// refuseEdit makes a new table refuse the packets that it can't forward.
+type refuseEdit struct{ cfg Config }
+
+func (refuseEdit) cost() int { return 1 }
+
+func (e refuseEdit) write(conn *nftables.Conn, _ *content) error {
+	writeInput(conn, e.cfg)
+	return nil
+}
+
+func (refuseEdit) note(*content) {}
 
 // forwardEdit applies one forward: the slots that differ, and its class if it is new.
 type forwardEdit struct {

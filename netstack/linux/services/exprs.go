@@ -238,12 +238,14 @@ type fixedRule struct {
 	exprs []expr.Any
 }
 
+const inputChain = "input"
+
 // fixed returns the rules of the base chains.
 func fixed(cfg Config) []fixedRule {
 	base := func(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority *nftables.ChainPriority) *nftables.Chain {
 		return &nftables.Chain{Name: name, Table: ourTable(), Type: kind, Hooknum: hook, Priority: priority}
 	}
-	input := base("input", nftables.ChainTypeFilter, nftables.ChainHookInput, nftables.ChainPriorityFilter)
+	input := base(inputChain, nftables.ChainTypeFilter, nftables.ChainHookInput, nftables.ChainPriorityFilter)
 	why := "services of " + cfg.Prefix.String()
 	reset, refused := refuse(cfg.Prefix)
 	prerouting := base("prerouting", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, nftables.ChainPriorityNATDest)
@@ -284,8 +286,21 @@ func writeFixed(conn *nftables.Conn, cfg Config) error {
 		if !made[r.chain.Name] {
 			conn.AddChain(r.chain)
 			made[r.chain.Name] = true
+			if r.chain.Name == inputChain {
+				addRule(conn, r.chain, "packets that have missed both tables", append(isService(cfg.Prefix), &expr.Verdict{Kind: expr.VerdictDrop}))
+			}
 		}
 		addRule(conn, r.chain, r.why, r.exprs)
 	}
 	return nil
+}
+
+// writeInput leaves the input chain only its fixed rules.
+func writeInput(conn *nftables.Conn, cfg Config) {
+	conn.FlushChain(&nftables.Chain{Name: inputChain, Table: ourTable()})
+	for _, r := range fixed(cfg) {
+		if r.chain.Name == inputChain {
+			addRule(conn, r.chain, r.why, r.exprs)
+		}
+	}
 }

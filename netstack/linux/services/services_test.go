@@ -3,12 +3,14 @@
 package services_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -320,5 +322,33 @@ func TestSavedTableWorks(t *testing.T) {
 	check(t, w.table.SetExternal(nil))
 	if got := answers(spread); got["pod1"] > 0 {
 		t.Errorf("after a pod has left: %v", got)
+	}
+}
+
+// After an upgrade, a peer replaces the table of the release before.
+func TestNoConnectionIsRefusedWhileTheTableIsReplaced(t *testing.T) {
+	w := newWorld(t, 2)
+	w.Serve(1, 8080)
+	s := w.service(1, 1)
+	w.sync(s)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stop()
+	for range 4 {
+		clients.Go(func() {
+			for ctx.Err() == nil {
+				if _, _, err := w.Ask(w.Pods[0].Space, at(s)); errors.Is(err, syscall.ECONNREFUSED) {
+					t.Error(err)
+					stop()
+				}
+			}
+		})
+	}
+
+	for n := 0; n < 60 && ctx.Err() == nil; n++ {
+		w.Sh(damage["a stray chain"])
+		w.sync(s)
 	}
 }

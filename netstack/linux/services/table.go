@@ -115,12 +115,15 @@ func (t *Table) Sync(ctx context.Context, want []service.Forward, local []netip.
 	if err != nil {
 		return err
 	}
-	var edits []edit
 	if !whole {
-		have, edits = newContent(), []edit{resetEdit{t.cfg}}
+		have = newContent()
+	}
+	edits := have.diff(want, have.unwanted(want))
+	if !whole {
+		edits = slices.Concat([]edit{resetEdit{t.cfg}}, edits, []edit{barrier{}, refuseEdit{t.cfg}})
 	}
 	t.have = have
-	if err := t.change(append(edits, have.diff(want, have.unwanted(want))...)); err != nil {
+	if err := t.change(edits); err != nil {
 		return err
 	}
 	if err := t.change(have.unusedClasses()); err != nil {
