@@ -62,6 +62,9 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 		p.supersedeRenamed(s, sites, applied)
 		isLive := sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) && !p.isBeside(key)
 		if isLive {
+			if err := p.refuseTakenName(s, sites[key]); err != nil {
+				return nil, err
+			}
 			clear(sites)
 		}
 		for other, f := range written {
@@ -94,6 +97,21 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 		}
 	}
 	return applied, cmp.Or(p.refuseLostSettings(), p.settleLogins(ctx, c))
+}
+
+// refuseTakenName fails if the deployed site with the name for a host serves another one, as a-b.test does beside a.b.test, for a service
+// that this apply leaves as it is.
+func (p *Project) refuseTakenName(s servedHost, deployed api.Fields) error {
+	if namesHost(deployed, s.host) {
+		return nil
+	}
+	for _, name := range servicesOf(deployed) {
+		if p.Objects[api.Key{Kind: "Service", Namespace: p.Namespace, Name: name}] == nil {
+			return fmt.Errorf("%s: the site for %s would replace %s, which serves %s for %s; choose another host, or delete that site",
+				s.place(), s.host, siteKey(p.Namespace, s.host), strings.Join(deployed.Strings("spec.hosts"), ", "), name)
+		}
+	}
+	return nil
 }
 
 // supersedeRenamed takes the project's own site for a host out of some deployed ones, if that has another name than it would get today.

@@ -169,3 +169,29 @@ func TestTheSiteOfAnInternationalHostReplacesItsFormerName(t *testing.T) {
 		t.Errorf("got %v; left out %q, with the notes %q", err, p.Omitted, p.Notes)
 	}
 }
+
+func TestASiteTakesNoNameFromTheHostOfAServiceThatIsNotSelected(t *testing.T) {
+	for first, second := range map[string]string{
+		`x-site: a-b.test`:   `x-site: a.b.test`,
+		`x-site: "*.b.test"`: `x-site: any.b.test`,
+		`labels: {caddy: "http://a.b.test", caddy.reverse_proxy: "{{upstreams 80}}"}`: `x-site: a-b.test`,
+	} {
+		services := "a: {image: a, expose: [80], profiles: [x], " + first + "}, b: {image: b, expose: [80], profiles: [y], " + second + "}"
+		deployed, _ := cluster{}.plan(t, services, Options{Profiles: []string{"x"}})
+		apply := func(services string) error {
+			p, err := read(t, services, Options{Profiles: []string{"y"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = p.Track(t.Context(), homelab{objects: deployed.Objects}, false)
+			return err
+		}
+
+		if err := apply(services); err == nil || !strings.Contains(err.Error(), "would replace site/p/") {
+			t.Errorf("%s after %s: got %v, want a refusal", second, first, err)
+		}
+		if err := apply("a: {image: a, expose: [80], " + second + "}"); err != nil {
+			t.Errorf("a service changes its own host to %s: %v", second, err)
+		}
+	}
+}
