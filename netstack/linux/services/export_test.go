@@ -7,3 +7,11 @@ func (t *Table) Writes() int64 {
 	defer t.mu.Unlock()
 	return t.writes
 }
+
+// Reset makes only the first edit of a replacement.
+func (t *Table) Reset() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.have = newContent()
+	return t.change([]edit{resetEdit{t.cfg}})
+}

@@ -3,14 +3,12 @@
 package services_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -325,30 +323,24 @@ func TestSavedTableWorks(t *testing.T) {
 	}
 }
 
-// After an upgrade, a peer replaces the table of the release before.
+// A packet that misses the rules of both the old and the new table fares as in an empty new one.
 func TestNoConnectionIsRefusedWhileTheTableIsReplaced(t *testing.T) {
 	w := newWorld(t, 2)
 	w.Serve(1, 8080)
 	s := w.service(1, 1)
 	w.sync(s)
+	whole := w.ruleset()
+	_, _, err := w.Ask(w.Pods[0].Space, at(s))
+	check(t, err)
 
-	ctx, stop := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	defer stop()
-	for range 4 {
-		clients.Go(func() {
-			for ctx.Err() == nil {
-				if _, _, err := w.Ask(w.Pods[0].Space, at(s)); errors.Is(err, syscall.ECONNREFUSED) {
-					t.Error(err)
-					stop()
-				}
-			}
-		})
+	check(t, w.table.Reset())
+	_, _, err = w.Ask(w.Pods[0].Space, at(s))
+	if timeout, ok := errors.AsType[net.Error](err); !ok || !timeout.Timeout() {
+		t.Errorf("the client saw %v, want no answer, so that it tries again", err)
 	}
 
-	for n := 0; n < 60 && ctx.Err() == nil; n++ {
-		w.Sh(damage["a stray chain"])
-		w.sync(s)
+	w.sync(s) // as after a crash between the two transactions
+	if got := w.ruleset(); got != whole {
+		t.Errorf("got\n%s\nwant\n%s", got, whole)
 	}
 }
