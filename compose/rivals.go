@@ -59,7 +59,9 @@ func (p *Project) yieldSites(ctx context.Context, c Cluster, applied []string) (
 
 		// A live site has its host, and only a Site that comes with the files, or from the source of a fork, can take that.
 		sites := maps.Clone(deployed)
-		p.supersedeRenamed(s, sites, applied)
+		if err := p.supersedeRenamed(s, sites, applied); err != nil {
+			return nil, err
+		}
 		isLive := sites[key] != nil && slices.Contains(applied, lineOf(key)) && !isHandWritten(sites[key]) && !p.isBeside(key)
 		if isLive {
 			if err := p.refuseTakenName(s, sites[key]); err != nil {
@@ -114,17 +116,24 @@ func (p *Project) refuseTakenName(s servedHost, deployed api.Fields) error {
 	return nil
 }
 
-// supersedeRenamed takes the project's own site for a host out of some deployed ones, if that has another name than it would get today.
-// The name of an international host once depended on its spelling.
-func (p *Project) supersedeRenamed(s servedHost, sites map[api.Key]api.Fields, applied []string) {
-	former := nameOf(strings.Replace(hostname.Unicode(hostname.Canonical(s.host)), "*", "any", 1))
-	for key, f := range sites {
-		isOwn := key.Namespace == p.Namespace && slices.Contains(applied, lineOf(key)) && !isHandWritten(f) && !p.isBeside(key)
-		if isOwn && key.Name == former && p.Objects[key] == nil && namesHost(f, s.host) {
-			p.superseded[key] = siteKey(p.Namespace, s.host)
-			delete(sites, key)
-		}
+// supersedeRenamed removes from sites the one that 0.4.0 has stored for an international host, which it named after the Unicode spelling.
+// It fails if that site has its own maintenance, since the new one would be open.
+func (p *Project) supersedeRenamed(s servedHost, sites map[api.Key]api.Fields, applied []string) error {
+	former := siteKey(p.Namespace, s.host)
+	former.Name = nameOf(strings.Replace(hostname.Unicode(hostname.Canonical(s.host)), "*", "any", 1))
+	f := sites[former]
+	isOwn := slices.Contains(applied, lineOf(former)) && !isHandWritten(f) && !p.isBeside(former)
+	if !isOwn || p.Objects[former] != nil || !namesHost(f, s.host) {
+		return nil
 	}
+	if site.OwnMaintenance(f) != nil {
+		return fmt.Errorf("%s: %s gets a new name, which would end its maintenance; deploy after `peer maintenance %[2]s off`",
+			s.place(), former)
+	}
+
+	p.superseded[former] = siteKey(p.Namespace, s.host)
+	delete(sites, former)
+	return nil
 }
 
 // rivalOf returns a site that has the name of the host's site, or names the host, or is written and gets its requests. It returns the

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/site"
 )
 
 // plus returns a copy of some fields with a further one.
@@ -160,10 +161,17 @@ func TestTheSiteOfAnInternationalHostReplacesItsFormerName(t *testing.T) {
 	if _, err := h.applyLabels(t, "wiki", labels); err != nil {
 		t.Fatal(err)
 	}
-	h.objects[former] = h.objects[now]
+	open := h.objects[now]
 	delete(h.objects, now)
 	h.objects[config.Key("wiki", inventory)] = api.Fields{inventoryField: api.Str(lineOf(former))}
 
+	h.objects[former] = open.Clone()
+	h.objects[former][site.FieldMaintenance] = "true"
+	if _, err := h.applyLabels(t, "wiki", labels); err == nil || !strings.Contains(err.Error(), "would end its maintenance") {
+		t.Fatalf("in maintenance: got %v, want a refusal", err)
+	}
+
+	h.objects[former] = open
 	p, err := h.applyLabels(t, "wiki", labels)
 	if err != nil || p.Objects[now] == nil || !strings.Contains(strings.Join(p.Notes, " "), former.String()+" is deleted") {
 		t.Errorf("got %v; left out %q, with the notes %q", err, p.Omitted, p.Notes)
