@@ -4132,7 +4132,7 @@ type HistoryEntry struct {
 	Via              string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`                                                        // the machine that took the call; empty for root's changes, whose author names it
 	Snapshots        []*Key `protobuf:"bytes,15,rep,name=snapshots,proto3" json:"snapshots,omitempty"`                                            // the volumes whose data from before the change set was kept
 	Failure          string `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`                                                // why the revision failed; known for the last one of a deployment, and for recent ones
-	Changes          string `protobuf:"bytes,17,opt,name=changes,proto3" json:"changes,omitempty"`                                                // what it did to the spec, in a few words for people
+	Changes          string `protobuf:"bytes,17,opt,name=changes,proto3" json:"changes,omitempty"`                                                // a short summary of its edits to the spec
 	CreatedForOneOff bool   `protobuf:"varint,18,opt,name=created_for_one_off,json=createdForOneOff,proto3" json:"created_for_one_off,omitempty"` // it has created the object that exists now, in a change set with ApplyRequest.one_off
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache

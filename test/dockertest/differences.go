@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Differences is the guide's table of what a container sees differently than in Docker.
+// Differences is the guide's table of the differences between a container here and in Docker.
 type Differences struct {
 	mu   sync.Mutex
 	rows []*difference
