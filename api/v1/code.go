@@ -14,6 +14,10 @@ const (
 	LogsUntilHeader = "Starling-Logs-Until"
 )
 
+// LogBatchesHeader is in a call of Logs whose caller accepts [LogLine.Batch]. Unlike a field of the request, it holds for one hop, so
+// a peer that doesn't know batches never passes the wish on.
+const LogBatchesHeader = "Starling-Log-Batches"
+
 // UsersCheck is the check in a HealthResponse by which a peer shows that it enforces the cluster's users. An upgrade to a
 // release without it fails its probation.
 const UsersCheck = "users"

@@ -5424,14 +5424,16 @@ func (x *LogsRequest) GetRaw() bool {
 }
 
 type LogLine struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TimeNs        int64                  `protobuf:"varint,1,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
-	Stream        string                 `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"` // stdout or stderr; access for a site; notice for a line that says what is missing
-	Line          []byte                 `protobuf:"bytes,3,opt,name=line,proto3" json:"line,omitempty"`
-	Machine       string                 `protobuf:"bytes,4,opt,name=machine,proto3" json:"machine,omitempty"`     // for a site, and with LogsRequest.all
-	Pod           string                 `protobuf:"bytes,5,opt,name=pod,proto3" json:"pod,omitempty"`             // with LogsRequest.all
-	Container     string                 `protobuf:"bytes,6,opt,name=container,proto3" json:"container,omitempty"` // with LogsRequest.all
-	Resolves      bool                   `protobuf:"varint,7,opt,name=resolves,proto3" json:"resolves,omitempty"`  // of a notice: the earlier ones about its machine no longer hold
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	TimeNs    int64                  `protobuf:"varint,1,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
+	Stream    string                 `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"` // stdout or stderr; access for a site; notice for a line that says what is missing
+	Line      []byte                 `protobuf:"bytes,3,opt,name=line,proto3" json:"line,omitempty"`
+	Machine   string                 `protobuf:"bytes,4,opt,name=machine,proto3" json:"machine,omitempty"`     // for a site, and with LogsRequest.all
+	Pod       string                 `protobuf:"bytes,5,opt,name=pod,proto3" json:"pod,omitempty"`             // with LogsRequest.all
+	Container string                 `protobuf:"bytes,6,opt,name=container,proto3" json:"container,omitempty"` // with LogsRequest.all
+	Resolves  bool                   `protobuf:"varint,7,opt,name=resolves,proto3" json:"resolves,omitempty"`  // of a notice: the earlier ones about its machine no longer hold
+	// The next lines, in a message that has no other field. Only a request with the header Starling-Log-Batches gets such messages.
+	Batch         *LogBatch `protobuf:"bytes,8,opt,name=batch,proto3" json:"batch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5515,6 +5517,90 @@ func (x *LogLine) GetResolves() bool {
 	return false
 }
 
+func (x *LogLine) GetBatch() *LogBatch {
+	if x != nil {
+		return x.Batch
+	}
+	return nil
+}
+
+// LogBatch holds lines in columns. Source_of, times_ns and lengths each have one entry for each line.
+type LogBatch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sources       []*LogLine             `protobuf:"bytes,1,rep,name=sources,proto3" json:"sources,omitempty"`                           // lines without a time and a text
+	SourceOf      []uint32               `protobuf:"varint,2,rep,packed,name=source_of,json=sourceOf,proto3" json:"source_of,omitempty"` // indexes of sources
+	TimesNs       []int64                `protobuf:"fixed64,3,rep,packed,name=times_ns,json=timesNs,proto3" json:"times_ns,omitempty"`
+	Lengths       []uint32               `protobuf:"varint,4,rep,packed,name=lengths,proto3" json:"lengths,omitempty"` // in bytes
+	Text          []byte                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`               // of all lines, with nothing between them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogBatch) Reset() {
+	*x = LogBatch{}
+	mi := &file_starling_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogBatch) ProtoMessage() {}
+
+func (x *LogBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogBatch.ProtoReflect.Descriptor instead.
+func (*LogBatch) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *LogBatch) GetSources() []*LogLine {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
+func (x *LogBatch) GetSourceOf() []uint32 {
+	if x != nil {
+		return x.SourceOf
+	}
+	return nil
+}
+
+func (x *LogBatch) GetTimesNs() []int64 {
+	if x != nil {
+		return x.TimesNs
+	}
+	return nil
+}
+
+func (x *LogBatch) GetLengths() []uint32 {
+	if x != nil {
+		return x.Lengths
+	}
+	return nil
+}
+
+func (x *LogBatch) GetText() []byte {
+	if x != nil {
+		return x.Text
+	}
+	return nil
+}
+
 type ExecInput struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Start      *ExecStart             `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"` // first message only
@@ -5530,7 +5616,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5542,7 +5628,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5555,7 +5641,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -5621,7 +5707,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5633,7 +5719,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5646,7 +5732,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -5766,7 +5852,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5864,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5877,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -5832,7 +5918,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +5930,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +5943,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -5884,7 +5970,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5896,7 +5982,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5909,7 +5995,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -5941,7 +6027,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +6039,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +6052,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -6023,7 +6109,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6035,7 +6121,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6048,7 +6134,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -6087,7 +6173,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6099,7 +6185,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6112,7 +6198,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 type MachineInfo struct {
@@ -6141,7 +6227,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6153,7 +6239,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6166,7 +6252,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -6306,7 +6392,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6318,7 +6404,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6331,7 +6417,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -6367,7 +6453,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6379,7 +6465,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6392,7 +6478,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -6436,7 +6522,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6448,7 +6534,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6461,7 +6547,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -6512,7 +6598,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6524,7 +6610,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6537,7 +6623,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -6584,7 +6670,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6596,7 +6682,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6609,7 +6695,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -6629,7 +6715,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6641,7 +6727,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6654,7 +6740,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -6681,7 +6767,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6693,7 +6779,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6706,7 +6792,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -6731,7 +6817,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6743,7 +6829,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6756,7 +6842,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 type ResetQuorumResponse struct {
@@ -6768,7 +6854,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6780,7 +6866,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6793,7 +6879,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -6812,7 +6898,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6824,7 +6910,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6837,7 +6923,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -6856,7 +6942,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6868,7 +6954,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6881,7 +6967,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -6900,7 +6986,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6912,7 +6998,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6925,7 +7011,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -6944,7 +7030,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6956,7 +7042,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6969,7 +7055,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -6987,7 +7073,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6999,7 +7085,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7012,7 +7098,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 type Image struct {
@@ -7029,7 +7115,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7041,7 +7127,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7054,7 +7140,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Image) GetName() string {
@@ -7109,7 +7195,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7207,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7220,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -7160,7 +7246,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7172,7 +7258,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7185,7 +7271,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -7216,7 +7302,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7228,7 +7314,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7241,7 +7327,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -7339,7 +7425,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7351,7 +7437,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7364,7 +7450,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -7442,7 +7528,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7454,7 +7540,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7467,7 +7553,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -7508,7 +7594,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7520,7 +7606,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7533,7 +7619,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -7563,7 +7649,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7575,7 +7661,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7588,7 +7674,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -7638,7 +7724,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7650,7 +7736,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7663,7 +7749,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Series) GetName() string {
@@ -7693,7 +7779,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7705,7 +7791,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7718,7 +7804,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -7764,7 +7850,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7776,7 +7862,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7789,7 +7875,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -7859,7 +7945,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7871,7 +7957,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7884,7 +7970,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -7973,7 +8059,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7985,7 +8071,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7998,7 +8084,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -8058,7 +8144,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8070,7 +8156,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8083,7 +8169,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -8111,7 +8197,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8123,7 +8209,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8136,7 +8222,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Finding) GetWhat() string {
@@ -8255,7 +8341,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8267,7 +8353,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8280,7 +8366,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -8317,7 +8403,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8329,7 +8415,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8342,7 +8428,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -8390,7 +8476,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8402,7 +8488,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8415,7 +8501,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -8440,7 +8526,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8452,7 +8538,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8465,7 +8551,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 type DebugResponse struct {
@@ -8479,7 +8565,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8491,7 +8577,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8504,7 +8590,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -8538,7 +8624,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8550,7 +8636,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8563,7 +8649,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -8610,7 +8696,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8622,7 +8708,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8635,7 +8721,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *LoopStep) GetName() string {
@@ -8808,7 +8894,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8820,7 +8906,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8833,7 +8919,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *StepCall) GetSession() string {
@@ -8944,7 +9030,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8956,7 +9042,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8969,7 +9055,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *StepResult) GetSession() string {
@@ -9046,7 +9132,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9058,7 +9144,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9071,7 +9157,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -9096,7 +9182,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9108,7 +9194,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9121,7 +9207,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 type ExplainRequest struct {
@@ -9134,7 +9220,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9146,7 +9232,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9159,7 +9245,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -9189,7 +9275,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9201,7 +9287,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9214,7 +9300,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -9262,7 +9348,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9274,7 +9360,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9287,7 +9373,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -9316,7 +9402,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9328,7 +9414,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9341,7 +9427,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -9383,7 +9469,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9395,7 +9481,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9408,7 +9494,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Release) GetVersion() string {
@@ -9440,7 +9526,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9452,7 +9538,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9465,7 +9551,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 type HealthResponse struct {
@@ -9479,7 +9565,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9491,7 +9577,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9504,7 +9590,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -9539,7 +9625,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9551,7 +9637,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9564,7 +9650,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Check) GetFault() string {
@@ -9596,7 +9682,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9608,7 +9694,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9621,7 +9707,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 type RevealRequest struct {
@@ -9635,7 +9721,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9647,7 +9733,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9660,7 +9746,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -9693,7 +9779,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9705,7 +9791,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9718,7 +9804,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -9740,7 +9826,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9752,7 +9838,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9765,7 +9851,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{124}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -9809,7 +9895,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9821,7 +9907,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9834,7 +9920,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{125}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -9882,7 +9968,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9894,7 +9980,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9907,7 +9993,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{126}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -9933,7 +10019,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9945,7 +10031,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9958,7 +10044,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{127}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -9970,13 +10056,14 @@ func (x *ExportSecretResponse) GetSalted() [][]byte {
 
 type VolumesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	CountIn       []string               `protobuf:"bytes,1,rep,name=count_in,json=countIn,proto3" json:"count_in,omitempty"` // the namespaces in which all files are counted again, or "*"; see VolumeData.counted_ms
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9988,7 +10075,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10001,7 +10088,14 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *VolumesRequest) GetCountIn() []string {
+	if x != nil {
+		return x.CountIn
+	}
+	return nil
 }
 
 type VolumesResponse struct {
@@ -10014,7 +10108,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10026,7 +10120,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10039,7 +10133,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -10074,13 +10168,14 @@ type VolumeData struct {
 	Before        string                 `protobuf:"bytes,13,opt,name=before,proto3" json:"before,omitempty"`                               // the change set that this data precedes; a rollback with data continues from it
 	Sync          string                 `protobuf:"bytes,14,opt,name=sync,proto3" json:"sync,omitempty"`                                   // of a synchronous volume's disk: in sync | catching up | alone | behind | unknown
 	SyncPercent   int64                  `protobuf:"varint,15,opt,name=sync_percent,json=syncPercent,proto3" json:"sync_percent,omitempty"` // how much of the data the copy is known to have
+	CountedMs     int64                  `protobuf:"varint,16,opt,name=counted_ms,json=countedMs,proto3" json:"counted_ms,omitempty"`       // when the files of a volume without a size were counted for used; 0 if used is current
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10092,7 +10187,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[130]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10105,7 +10200,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{130}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -10213,6 +10308,13 @@ func (x *VolumeData) GetSyncPercent() int64 {
 	return 0
 }
 
+func (x *VolumeData) GetCountedMs() int64 {
+	if x != nil {
+		return x.CountedMs
+	}
+	return 0
+}
+
 type TakeSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -10227,7 +10329,7 @@ type TakeSnapshotRequest struct {
 
 func (x *TakeSnapshotRequest) Reset() {
 	*x = TakeSnapshotRequest{}
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10239,7 +10341,7 @@ func (x *TakeSnapshotRequest) String() string {
 func (*TakeSnapshotRequest) ProtoMessage() {}
 
 func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[131]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10252,7 +10354,7 @@ func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*TakeSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{131}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *TakeSnapshotRequest) GetKey() *Key {
@@ -10312,7 +10414,7 @@ type ForkRequest struct {
 
 func (x *ForkRequest) Reset() {
 	*x = ForkRequest{}
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10324,7 +10426,7 @@ func (x *ForkRequest) String() string {
 func (*ForkRequest) ProtoMessage() {}
 
 func (x *ForkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[132]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10337,7 +10439,7 @@ func (x *ForkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkRequest.ProtoReflect.Descriptor instead.
 func (*ForkRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{132}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ForkRequest) GetSource() string {
@@ -10446,7 +10548,7 @@ type ForkResponse struct {
 
 func (x *ForkResponse) Reset() {
 	*x = ForkResponse{}
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10458,7 +10560,7 @@ func (x *ForkResponse) String() string {
 func (*ForkResponse) ProtoMessage() {}
 
 func (x *ForkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[133]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10471,7 +10573,7 @@ func (x *ForkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForkResponse.ProtoReflect.Descriptor instead.
 func (*ForkResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{133}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ForkResponse) GetExisted() bool {
@@ -10542,7 +10644,7 @@ type VolumeSnapshot struct {
 
 func (x *VolumeSnapshot) Reset() {
 	*x = VolumeSnapshot{}
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10554,7 +10656,7 @@ func (x *VolumeSnapshot) String() string {
 func (*VolumeSnapshot) ProtoMessage() {}
 
 func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[134]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10567,7 +10669,7 @@ func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
 func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{134}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *VolumeSnapshot) GetKey() *Key {
@@ -10653,7 +10755,7 @@ type DiscardDataRequest struct {
 
 func (x *DiscardDataRequest) Reset() {
 	*x = DiscardDataRequest{}
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10665,7 +10767,7 @@ func (x *DiscardDataRequest) String() string {
 func (*DiscardDataRequest) ProtoMessage() {}
 
 func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[135]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10678,7 +10780,7 @@ func (x *DiscardDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataRequest.ProtoReflect.Descriptor instead.
 func (*DiscardDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{135}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DiscardDataRequest) GetKey() *Key {
@@ -10724,7 +10826,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10736,7 +10838,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[136]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10749,7 +10851,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{136}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 type DuplicateDataRequest struct {
@@ -10764,7 +10866,7 @@ type DuplicateDataRequest struct {
 
 func (x *DuplicateDataRequest) Reset() {
 	*x = DuplicateDataRequest{}
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10776,7 +10878,7 @@ func (x *DuplicateDataRequest) String() string {
 func (*DuplicateDataRequest) ProtoMessage() {}
 
 func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[137]
+	mi := &file_starling_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10789,7 +10891,7 @@ func (x *DuplicateDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateDataRequest.ProtoReflect.Descriptor instead.
 func (*DuplicateDataRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{137}
+	return file_starling_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DuplicateDataRequest) GetKey() *Key {
@@ -10829,7 +10931,7 @@ type DuplicateDataResponse struct {
 
 func (x *DuplicateDataResponse) Reset() {
 	*x = DuplicateDataResponse{}
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10841,7 +10943,7 @@ func (x *DuplicateDataResponse) String() string {
 func (*DuplicateDataResponse) ProtoMessage() {}
 
 func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[138]
+	mi := &file_starling_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10854,7 +10956,7 @@ func (x *DuplicateDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateDataResponse.ProtoReflect.Descriptor instead.
 func (*DuplicateDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{138}
+	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *DuplicateDataResponse) GetName() string {
@@ -10877,7 +10979,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10889,7 +10991,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[139]
+	mi := &file_starling_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10902,7 +11004,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{139}
+	return file_starling_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -10950,7 +11052,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10962,7 +11064,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10975,7 +11077,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -11003,7 +11105,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11015,7 +11117,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11028,7 +11130,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -11062,7 +11164,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11074,7 +11176,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11087,7 +11189,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *UserRole) GetRole() string {
@@ -11115,7 +11217,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11127,7 +11229,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11140,7 +11242,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -11183,7 +11285,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11195,7 +11297,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11208,7 +11310,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -11301,7 +11403,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11313,7 +11415,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11326,7 +11428,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -11382,7 +11484,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11394,7 +11496,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11407,7 +11509,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *UserInfo) GetName() string {
@@ -11488,7 +11590,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11500,7 +11602,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11513,7 +11615,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 type UsersResponse struct {
@@ -11527,7 +11629,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11539,7 +11641,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11552,7 +11654,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{148}
+	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -11590,7 +11692,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11602,7 +11704,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11615,7 +11717,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{149}
+	return file_starling_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11664,7 +11766,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11676,7 +11778,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11689,7 +11791,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{150}
+	return file_starling_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11722,7 +11824,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11734,7 +11836,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11747,7 +11849,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{151}
+	return file_starling_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11765,7 +11867,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11777,7 +11879,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11790,7 +11892,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{152}
+	return file_starling_proto_rawDescGZIP(), []int{153}
 }
 
 type AwaitMaintenanceRequest struct {
@@ -11805,7 +11907,7 @@ type AwaitMaintenanceRequest struct {
 
 func (x *AwaitMaintenanceRequest) Reset() {
 	*x = AwaitMaintenanceRequest{}
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11817,7 +11919,7 @@ func (x *AwaitMaintenanceRequest) String() string {
 func (*AwaitMaintenanceRequest) ProtoMessage() {}
 
 func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11830,7 +11932,7 @@ func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceRequest.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{153}
+	return file_starling_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *AwaitMaintenanceRequest) GetKey() *Key {
@@ -11874,7 +11976,7 @@ type AwaitMaintenanceResponse struct {
 
 func (x *AwaitMaintenanceResponse) Reset() {
 	*x = AwaitMaintenanceResponse{}
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11886,7 +11988,7 @@ func (x *AwaitMaintenanceResponse) String() string {
 func (*AwaitMaintenanceResponse) ProtoMessage() {}
 
 func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11899,7 +12001,7 @@ func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceResponse.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{154}
+	return file_starling_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *AwaitMaintenanceResponse) GetReplaced() bool {
@@ -11940,7 +12042,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[155]
+	mi := &file_starling_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11952,7 +12054,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[155]
+	mi := &file_starling_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11965,7 +12067,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{155}
+	return file_starling_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -11990,7 +12092,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[156]
+	mi := &file_starling_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12002,7 +12104,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[156]
+	mi := &file_starling_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12015,7 +12117,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{156}
+	return file_starling_proto_rawDescGZIP(), []int{157}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -12520,7 +12622,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x03raw\x18\f \x01(\bR\x03raw\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x01\n" +
 	"\aLogLine\x12\x17\n" +
 	"\atime_ns\x18\x01 \x01(\x03R\x06timeNs\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x12\n" +
@@ -12528,7 +12630,14 @@ const file_starling_proto_rawDesc = "" +
 	"\amachine\x18\x04 \x01(\tR\amachine\x12\x10\n" +
 	"\x03pod\x18\x05 \x01(\tR\x03pod\x12\x1c\n" +
 	"\tcontainer\x18\x06 \x01(\tR\tcontainer\x12\x1a\n" +
-	"\bresolves\x18\a \x01(\bR\bresolves\"\xbb\x01\n" +
+	"\bresolves\x18\a \x01(\bR\bresolves\x12+\n" +
+	"\x05batch\x18\b \x01(\v2\x15.starling.v1.LogBatchR\x05batch\"\xa0\x01\n" +
+	"\bLogBatch\x12.\n" +
+	"\asources\x18\x01 \x03(\v2\x14.starling.v1.LogLineR\asources\x12\x1b\n" +
+	"\tsource_of\x18\x02 \x03(\rR\bsourceOf\x12\x19\n" +
+	"\btimes_ns\x18\x03 \x03(\x10R\atimesNs\x12\x18\n" +
+	"\alengths\x18\x04 \x03(\rR\alengths\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\fR\x04text\"\xbb\x01\n" +
 	"\tExecInput\x12,\n" +
 	"\x05start\x18\x01 \x01(\v2\x16.starling.v1.ExecStartR\x05start\x12\x14\n" +
 	"\x05stdin\x18\x02 \x01(\fR\x05stdin\x12\x1f\n" +
@@ -12919,11 +13028,12 @@ const file_starling_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\".\n" +
 	"\x14ExportSecretResponse\x12\x16\n" +
-	"\x06salted\x18\x01 \x03(\fR\x06salted\"\x10\n" +
-	"\x0eVolumesRequest\"e\n" +
+	"\x06salted\x18\x01 \x03(\fR\x06salted\"+\n" +
+	"\x0eVolumesRequest\x12\x19\n" +
+	"\bcount_in\x18\x01 \x03(\tR\acountIn\"e\n" +
 	"\x0fVolumesResponse\x12+\n" +
 	"\x04data\x18\x01 \x03(\v2\x17.starling.v1.VolumeDataR\x04data\x12%\n" +
-	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x80\x03\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x9f\x03\n" +
 	"\n" +
 	"VolumeData\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
@@ -12944,7 +13054,9 @@ const file_starling_proto_rawDesc = "" +
 	"\ato_send\x18\f \x01(\x03R\x06toSend\x12\x16\n" +
 	"\x06before\x18\r \x01(\tR\x06before\x12\x12\n" +
 	"\x04sync\x18\x0e \x01(\tR\x04sync\x12!\n" +
-	"\fsync_percent\x18\x0f \x01(\x03R\vsyncPercent\"\x9d\x01\n" +
+	"\fsync_percent\x18\x0f \x01(\x03R\vsyncPercent\x12\x1d\n" +
+	"\n" +
+	"counted_ms\x18\x10 \x01(\x03R\tcountedMs\"\x9d\x01\n" +
 	"\x13TakeSnapshotRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03tag\x18\x02 \x01(\tR\x03tag\x12\x12\n" +
@@ -13195,7 +13307,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 175)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 176)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -13263,135 +13375,136 @@ var file_starling_proto_goTypes = []any{
 	(*Problem)(nil),                  // 63: starling.v1.Problem
 	(*LogsRequest)(nil),              // 64: starling.v1.LogsRequest
 	(*LogLine)(nil),                  // 65: starling.v1.LogLine
-	(*ExecInput)(nil),                // 66: starling.v1.ExecInput
-	(*ExecStart)(nil),                // 67: starling.v1.ExecStart
-	(*CopyStart)(nil),                // 68: starling.v1.CopyStart
-	(*CopyData)(nil),                 // 69: starling.v1.CopyData
-	(*TerminalSize)(nil),             // 70: starling.v1.TerminalSize
-	(*ExecOutput)(nil),               // 71: starling.v1.ExecOutput
-	(*ForwardData)(nil),              // 72: starling.v1.ForwardData
-	(*MachinesRequest)(nil),          // 73: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),              // 74: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),         // 75: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),            // 76: starling.v1.InviteRequest
-	(*InviteResponse)(nil),           // 77: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),     // 78: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil),    // 79: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),     // 80: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil),    // 81: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),       // 82: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),      // 83: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                    // 84: starling.v1.Chunk
-	(*ExportImageRequest)(nil),       // 85: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),               // 86: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),      // 87: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),            // 88: starling.v1.ImagesRequest
-	(*Image)(nil),                    // 89: starling.v1.Image
-	(*ImagesResponse)(nil),           // 90: starling.v1.ImagesResponse
-	(*TopRequest)(nil),               // 91: starling.v1.TopRequest
-	(*ContainerUsage)(nil),           // 92: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),             // 93: starling.v1.MachineUsage
-	(*TopResponse)(nil),              // 94: starling.v1.TopResponse
-	(*SeriesRequest)(nil),            // 95: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),           // 96: starling.v1.SeriesResponse
-	(*Series)(nil),                   // 97: starling.v1.Series
-	(*HistoryQuery)(nil),             // 98: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),           // 99: starling.v1.MeasureRequest
-	(*Measurements)(nil),             // 100: starling.v1.Measurements
-	(*RequestCounts)(nil),            // 101: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),            // 102: starling.v1.DoctorRequest
-	(*Finding)(nil),                  // 103: starling.v1.Finding
-	(*ObserveRequest)(nil),           // 104: starling.v1.ObserveRequest
-	(*Observations)(nil),             // 105: starling.v1.Observations
-	(*DoctorResponse)(nil),           // 106: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),             // 107: starling.v1.DebugRequest
-	(*DebugResponse)(nil),            // 108: starling.v1.DebugResponse
-	(*AttachRequest)(nil),            // 109: starling.v1.AttachRequest
-	(*LoopStep)(nil),                 // 110: starling.v1.LoopStep
-	(*StepCall)(nil),                 // 111: starling.v1.StepCall
-	(*StepResult)(nil),               // 112: starling.v1.StepResult
-	(*ChildSpec)(nil),                // 113: starling.v1.ChildSpec
-	(*FinishResponse)(nil),           // 114: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),           // 115: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),          // 116: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),            // 117: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),           // 118: starling.v1.VerifyResponse
-	(*Release)(nil),                  // 119: starling.v1.Release
-	(*HealthRequest)(nil),            // 120: starling.v1.HealthRequest
-	(*HealthResponse)(nil),           // 121: starling.v1.HealthResponse
-	(*Check)(nil),                    // 122: starling.v1.Check
-	(*BackupRequest)(nil),            // 123: starling.v1.BackupRequest
-	(*RevealRequest)(nil),            // 124: starling.v1.RevealRequest
-	(*RevealResponse)(nil),           // 125: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),       // 126: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),      // 127: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),      // 128: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),     // 129: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),           // 130: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),          // 131: starling.v1.VolumesResponse
-	(*VolumeData)(nil),               // 132: starling.v1.VolumeData
-	(*TakeSnapshotRequest)(nil),      // 133: starling.v1.TakeSnapshotRequest
-	(*ForkRequest)(nil),              // 134: starling.v1.ForkRequest
-	(*ForkResponse)(nil),             // 135: starling.v1.ForkResponse
-	(*VolumeSnapshot)(nil),           // 136: starling.v1.VolumeSnapshot
-	(*DiscardDataRequest)(nil),       // 137: starling.v1.DiscardDataRequest
-	(*DiscardDataResponse)(nil),      // 138: starling.v1.DiscardDataResponse
-	(*DuplicateDataRequest)(nil),     // 139: starling.v1.DuplicateDataRequest
-	(*DuplicateDataResponse)(nil),    // 140: starling.v1.DuplicateDataResponse
-	(*BackupsRequest)(nil),           // 141: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 142: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 143: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 144: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 145: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 146: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 147: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 148: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 149: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 150: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 151: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 152: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 153: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 154: starling.v1.AwaitRequestsResponse
-	(*AwaitMaintenanceRequest)(nil),  // 155: starling.v1.AwaitMaintenanceRequest
-	(*AwaitMaintenanceResponse)(nil), // 156: starling.v1.AwaitMaintenanceResponse
-	(*WakePodRequest)(nil),           // 157: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 158: starling.v1.WakePodResponse
-	nil,                              // 159: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 160: starling.v1.Edit.FieldsEntry
-	nil,                              // 161: starling.v1.Object.FieldsEntry
-	nil,                              // 162: starling.v1.Object.StatusEntry
-	nil,                              // 163: starling.v1.Traffic.MissingEntry
-	nil,                              // 164: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 165: starling.v1.ExecStart.SpecEntry
-	nil,                              // 166: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 167: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 168: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 169: starling.v1.Finding.FiguresEntry
-	nil,                              // 170: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 171: starling.v1.StepCall.FieldsEntry
-	nil,                              // 172: starling.v1.StepCall.PreviousEntry
-	nil,                              // 173: starling.v1.StepResult.OutputsEntry
-	nil,                              // 174: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 175: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 176: starling.v1.ForkResponse.SettingsEntry
+	(*LogBatch)(nil),                 // 66: starling.v1.LogBatch
+	(*ExecInput)(nil),                // 67: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 68: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 69: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 70: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 71: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 72: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 73: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 74: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 75: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 76: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 77: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 78: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 79: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 80: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 81: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 82: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 83: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 84: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 85: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 86: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 87: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 88: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 89: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 90: starling.v1.Image
+	(*ImagesResponse)(nil),           // 91: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 92: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 93: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 94: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 95: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 96: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 97: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 98: starling.v1.Series
+	(*HistoryQuery)(nil),             // 99: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 100: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 101: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 102: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 103: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 104: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 105: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 106: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 107: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 108: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 109: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 110: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 111: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 112: starling.v1.StepCall
+	(*StepResult)(nil),               // 113: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 114: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 115: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 116: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 117: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 118: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 119: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 120: starling.v1.Release
+	(*HealthRequest)(nil),            // 121: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 122: starling.v1.HealthResponse
+	(*Check)(nil),                    // 123: starling.v1.Check
+	(*BackupRequest)(nil),            // 124: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 125: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 126: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 127: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 128: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 129: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 130: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 131: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 132: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 133: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 134: starling.v1.TakeSnapshotRequest
+	(*ForkRequest)(nil),              // 135: starling.v1.ForkRequest
+	(*ForkResponse)(nil),             // 136: starling.v1.ForkResponse
+	(*VolumeSnapshot)(nil),           // 137: starling.v1.VolumeSnapshot
+	(*DiscardDataRequest)(nil),       // 138: starling.v1.DiscardDataRequest
+	(*DiscardDataResponse)(nil),      // 139: starling.v1.DiscardDataResponse
+	(*DuplicateDataRequest)(nil),     // 140: starling.v1.DuplicateDataRequest
+	(*DuplicateDataResponse)(nil),    // 141: starling.v1.DuplicateDataResponse
+	(*BackupsRequest)(nil),           // 142: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 143: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 144: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 145: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 146: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 147: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 148: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 149: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 150: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 151: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 152: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 153: starling.v1.CanResponse
+	(*AwaitRequestsRequest)(nil),     // 154: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 155: starling.v1.AwaitRequestsResponse
+	(*AwaitMaintenanceRequest)(nil),  // 156: starling.v1.AwaitMaintenanceRequest
+	(*AwaitMaintenanceResponse)(nil), // 157: starling.v1.AwaitMaintenanceResponse
+	(*WakePodRequest)(nil),           // 158: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 159: starling.v1.WakePodResponse
+	nil,                              // 160: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 161: starling.v1.Edit.FieldsEntry
+	nil,                              // 162: starling.v1.Object.FieldsEntry
+	nil,                              // 163: starling.v1.Object.StatusEntry
+	nil,                              // 164: starling.v1.Traffic.MissingEntry
+	nil,                              // 165: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 166: starling.v1.ExecStart.SpecEntry
+	nil,                              // 167: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 168: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 169: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 170: starling.v1.Finding.FiguresEntry
+	nil,                              // 171: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 172: starling.v1.StepCall.FieldsEntry
+	nil,                              // 173: starling.v1.StepCall.PreviousEntry
+	nil,                              // 174: starling.v1.StepResult.OutputsEntry
+	nil,                              // 175: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 176: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 177: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	159, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	160, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	160, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	161, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
 	7,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
 	3,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	136, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	137, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
 	10,  // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
 	9,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
 	11,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
 	3,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	136, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	137, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	2,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
 	14,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
 	15,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
@@ -13408,19 +13521,19 @@ var file_starling_proto_depIdxs = []int32{
 	8,   // 29: starling.v1.FailRevisionResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 30: starling.v1.UpdateRequest.key:type_name -> starling.v1.Key
 	21,  // 31: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
-	136, // 32: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	137, // 32: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
 	7,   // 33: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
 	2,   // 34: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 35: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 36: starling.v1.Object.key:type_name -> starling.v1.Key
-	161, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	162, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	162, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	163, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	32,  // 39: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	31,  // 40: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 41: starling.v1.GetResponse.view:type_name -> starling.v1.View
 	31,  // 42: starling.v1.ObjectState.object:type_name -> starling.v1.Object
 	34,  // 43: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	103, // 44: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	104, // 44: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
 	2,   // 45: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
 	35,  // 46: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	3,   // 47: starling.v1.StatusResponse.view:type_name -> starling.v1.View
@@ -13428,14 +13541,14 @@ var file_starling_proto_depIdxs = []int32{
 	63,  // 49: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	59,  // 50: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	39,  // 51: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	163, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	164, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 53: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	34,  // 54: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	41,  // 55: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
 	3,   // 56: starling.v1.WhyResponse.view:type_name -> starling.v1.View
 	43,  // 57: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	103, // 58: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	103, // 59: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	104, // 58: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	104, // 59: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
 	46,  // 60: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
 	49,  // 61: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
 	3,   // 62: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
@@ -13451,236 +13564,238 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 72: starling.v1.Event.key:type_name -> starling.v1.Key
 	59,  // 73: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
 	63,  // 74: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	74,  // 75: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	75,  // 75: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 76: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
 	31,  // 77: starling.v1.Summary.object:type_name -> starling.v1.Object
 	61,  // 78: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
 	60,  // 79: starling.v1.Summary.fork:type_name -> starling.v1.ForkInfo
 	62,  // 80: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	103, // 81: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	104, // 81: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	63,  // 82: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 83: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	164, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	67,  // 85: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	70,  // 86: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	2,   // 87: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	70,  // 88: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	165, // 89: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
-	4,   // 90: starling.v1.ExecStart.objects:type_name -> starling.v1.Edit
-	2,   // 91: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	68,  // 92: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	2,   // 93: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
-	2,   // 94: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	166, // 95: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	74,  // 96: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	3,   // 97: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	3,   // 98: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	3,   // 99: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	3,   // 100: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	89,  // 101: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	3,   // 102: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	2,   // 103: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	92,  // 104: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	3,   // 105: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	132, // 106: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	93,  // 107: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	2,   // 108: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	97,  // 109: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	167, // 110: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	3,   // 111: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	2,   // 112: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	2,   // 113: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	2,   // 114: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	168, // 115: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	98,  // 116: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	101, // 117: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	92,  // 118: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	65,  // 119: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	97,  // 120: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	2,   // 121: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	2,   // 122: starling.v1.Finding.object:type_name -> starling.v1.Key
-	169, // 123: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	105, // 124: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	2,   // 125: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
-	103, // 126: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	103, // 127: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	3,   // 128: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	170, // 129: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	3,   // 130: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	110, // 131: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	2,   // 132: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	171, // 133: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	172, // 134: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	173, // 135: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	113, // 136: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	174, // 137: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	3,   // 138: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	3,   // 139: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	175, // 140: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	2,   // 141: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	2,   // 142: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	3,   // 143: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	2,   // 144: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	132, // 145: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	3,   // 146: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	2,   // 147: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	2,   // 148: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 149: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
-	2,   // 150: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
-	136, // 151: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	176, // 152: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
-	8,   // 153: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 154: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	2,   // 155: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
-	2,   // 156: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
-	2,   // 157: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 158: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	143, // 159: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	144, // 160: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	144, // 161: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	148, // 162: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 163: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	144, // 164: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	148, // 165: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 166: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 167: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	2,   // 168: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
-	122, // 169: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 170: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 171: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 172: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 173: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	28,  // 174: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 175: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
-	25,  // 176: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	27,  // 177: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	30,  // 178: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	36,  // 179: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	40,  // 180: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	50,  // 181: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	54,  // 182: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	56,  // 183: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	57,  // 184: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	64,  // 185: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	66,  // 186: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	66,  // 187: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	69,  // 188: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	72,  // 189: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	73,  // 190: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	76,  // 191: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	78,  // 192: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	80,  // 193: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	82,  // 194: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	145, // 195: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	146, // 196: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	149, // 197: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	151, // 198: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	84,  // 199: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	88,  // 200: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	85,  // 201: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	87,  // 202: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	91,  // 203: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	95,  // 204: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	99,  // 205: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	44,  // 206: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	47,  // 207: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	102, // 208: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	22,  // 209: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
-	104, // 210: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	153, // 211: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	155, // 212: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
-	157, // 213: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 214: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	117, // 215: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	115, // 216: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	109, // 217: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	112, // 218: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	84,  // 219: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	119, // 220: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	120, // 221: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	123, // 222: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	124, // 223: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	126, // 224: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	128, // 225: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	130, // 226: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	84,  // 227: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	84,  // 228: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	141, // 229: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	137, // 230: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	139, // 231: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	133, // 232: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	134, // 233: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	107, // 234: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 235: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 236: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 237: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 238: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	29,  // 239: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	24,  // 240: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
-	26,  // 241: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 242: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	33,  // 243: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	37,  // 244: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	42,  // 245: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	52,  // 246: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	55,  // 247: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	35,  // 248: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	58,  // 249: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	65,  // 250: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	71,  // 251: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	71,  // 252: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	69,  // 253: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	72,  // 254: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	75,  // 255: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	77,  // 256: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	79,  // 257: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	81,  // 258: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	83,  // 259: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	147, // 260: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	147, // 261: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	150, // 262: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	152, // 263: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	90,  // 264: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	90,  // 265: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	86,  // 266: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	90,  // 267: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	94,  // 268: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	96,  // 269: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	100, // 270: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	45,  // 271: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	48,  // 272: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	106, // 273: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	22,  // 274: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
-	105, // 275: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	154, // 276: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	156, // 277: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
-	158, // 278: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 279: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	118, // 280: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	116, // 281: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	111, // 282: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	114, // 283: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	119, // 284: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	84,  // 285: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	121, // 286: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	84,  // 287: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	125, // 288: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	127, // 289: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	129, // 290: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	131, // 291: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	84,  // 292: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	84,  // 293: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	142, // 294: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	138, // 295: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	140, // 296: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	136, // 297: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	135, // 298: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	108, // 299: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	235, // [235:300] is the sub-list for method output_type
-	170, // [170:235] is the sub-list for method input_type
-	170, // [170:170] is the sub-list for extension type_name
-	170, // [170:170] is the sub-list for extension extendee
-	0,   // [0:170] is the sub-list for field type_name
+	165, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	66,  // 85: starling.v1.LogLine.batch:type_name -> starling.v1.LogBatch
+	65,  // 86: starling.v1.LogBatch.sources:type_name -> starling.v1.LogLine
+	68,  // 87: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	71,  // 88: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	2,   // 89: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	71,  // 90: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	166, // 91: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
+	4,   // 92: starling.v1.ExecStart.objects:type_name -> starling.v1.Edit
+	2,   // 93: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	69,  // 94: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	2,   // 95: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
+	2,   // 96: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	167, // 97: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	75,  // 98: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	3,   // 99: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	3,   // 100: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	3,   // 101: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	3,   // 102: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	90,  // 103: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	3,   // 104: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	2,   // 105: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	93,  // 106: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	3,   // 107: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	133, // 108: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	94,  // 109: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	2,   // 110: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	98,  // 111: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	168, // 112: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	3,   // 113: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	2,   // 114: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	2,   // 115: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	2,   // 116: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	169, // 117: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	99,  // 118: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	102, // 119: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	93,  // 120: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	65,  // 121: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	98,  // 122: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	2,   // 123: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	2,   // 124: starling.v1.Finding.object:type_name -> starling.v1.Key
+	170, // 125: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	106, // 126: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	2,   // 127: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	104, // 128: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	104, // 129: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	3,   // 130: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	171, // 131: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	3,   // 132: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	111, // 133: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	2,   // 134: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	172, // 135: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	173, // 136: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	174, // 137: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	114, // 138: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	175, // 139: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	3,   // 140: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	3,   // 141: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	176, // 142: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	2,   // 143: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	2,   // 144: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	3,   // 145: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	2,   // 146: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	133, // 147: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	3,   // 148: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	2,   // 149: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	2,   // 150: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 151: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
+	2,   // 152: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
+	137, // 153: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	177, // 154: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	8,   // 155: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 156: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	2,   // 157: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
+	2,   // 158: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
+	2,   // 159: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 160: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	144, // 161: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	145, // 162: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	145, // 163: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	149, // 164: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 165: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	145, // 166: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	149, // 167: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 168: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 169: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	2,   // 170: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
+	123, // 171: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 172: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 173: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 174: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 175: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	28,  // 176: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 177: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
+	25,  // 178: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	27,  // 179: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	30,  // 180: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	36,  // 181: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	40,  // 182: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	50,  // 183: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	54,  // 184: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	56,  // 185: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	57,  // 186: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	64,  // 187: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	67,  // 188: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	67,  // 189: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	70,  // 190: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	73,  // 191: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	74,  // 192: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	77,  // 193: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	79,  // 194: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	81,  // 195: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	83,  // 196: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	146, // 197: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	147, // 198: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	150, // 199: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	152, // 200: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	85,  // 201: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	89,  // 202: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	86,  // 203: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	88,  // 204: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	92,  // 205: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	96,  // 206: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	100, // 207: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	44,  // 208: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	47,  // 209: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	103, // 210: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	22,  // 211: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
+	105, // 212: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	154, // 213: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	156, // 214: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	158, // 215: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 216: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	118, // 217: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	116, // 218: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	110, // 219: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	113, // 220: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	85,  // 221: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	120, // 222: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	121, // 223: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	124, // 224: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	125, // 225: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	127, // 226: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	129, // 227: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	131, // 228: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	85,  // 229: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	85,  // 230: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	142, // 231: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	138, // 232: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	140, // 233: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	134, // 234: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	135, // 235: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	108, // 236: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 237: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 238: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 239: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 240: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	29,  // 241: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	24,  // 242: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
+	26,  // 243: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 244: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	33,  // 245: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	37,  // 246: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	42,  // 247: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	52,  // 248: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	55,  // 249: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	35,  // 250: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	58,  // 251: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	65,  // 252: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	72,  // 253: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	72,  // 254: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	70,  // 255: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	73,  // 256: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	76,  // 257: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	78,  // 258: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	80,  // 259: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	82,  // 260: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	84,  // 261: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	148, // 262: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	148, // 263: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	151, // 264: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	153, // 265: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	91,  // 266: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	91,  // 267: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	87,  // 268: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	91,  // 269: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	95,  // 270: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	97,  // 271: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	101, // 272: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	45,  // 273: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	48,  // 274: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	107, // 275: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	22,  // 276: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
+	106, // 277: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	155, // 278: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	157, // 279: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	159, // 280: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 281: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	119, // 282: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	117, // 283: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	112, // 284: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	115, // 285: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	120, // 286: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	85,  // 287: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	122, // 288: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	85,  // 289: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	126, // 290: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	128, // 291: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	130, // 292: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	132, // 293: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	85,  // 294: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	85,  // 295: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	143, // 296: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	139, // 297: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	141, // 298: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	137, // 299: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	136, // 300: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	109, // 301: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	237, // [237:302] is the sub-list for method output_type
+	172, // [172:237] is the sub-list for method input_type
+	172, // [172:172] is the sub-list for extension type_name
+	172, // [172:172] is the sub-list for extension extendee
+	0,   // [0:172] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -13688,14 +13803,14 @@ func file_starling_proto_init() {
 	if File_starling_proto != nil {
 		return
 	}
-	file_starling_proto_msgTypes[132].OneofWrappers = []any{}
+	file_starling_proto_msgTypes[133].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   175,
+			NumMessages:   176,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
