@@ -59,11 +59,8 @@ var errLogLine = errors.New("not a line of a log segment")
 
 // parseLogLine parses a line without its "\n". ended is true for the closing line of a run.
 func parseLogLine(line []byte) (l LogLine, ended bool, err error) {
-	if len(line) < logHeader {
-		return LogLine{}, false, errLogLine
-	}
-	at, err := time.Parse(logTimeLayout, string(line[:len(logTimeLayout)]))
-	if err != nil {
+	at, ok := parseLogTime(line)
+	if !ok {
 		return LogLine{}, false, errLogLine
 	}
 	marks := line[len(logTimeLayout):logHeader]
@@ -82,6 +79,16 @@ func parseLogLine(line []byte) (l LogLine, ended bool, err error) {
 		return LogLine{}, false, errLogLine
 	}
 	return l, false, nil
+}
+
+// parseLogTime returns the time of a line. It reads it as RFC 3339, which is several times as fast as with a layout.
+func parseLogTime(line []byte) (at time.Time, ok bool) {
+	if len(line) < logHeader || line[len(logTimeLayout)-1] != 'Z' {
+		return at, false
+	}
+
+	err := at.UnmarshalText(line[:len(logTimeLayout)])
+	return at, err == nil
 }
 
 // splitOutput splits output into the text of the first line and the rest. partial means

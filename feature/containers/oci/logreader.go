@@ -51,10 +51,10 @@ type LogReader struct {
 
 	at     LogPosition
 	joiner lineJoiner
-	inLine bool // the position may be inside a line, whose rest is skipped
 	// With isBounded, the reader reads only the segments in bounds, each up to its listed size.
 	isBounded bool
 	bounds    []segment
+	isCut     bool // the log goes on after the bounds, so a line that is unfinished there ends later
 }
 
 // ResumeLog returns a reader that continues at a position, and reports a gap if lines after it are gone.
@@ -65,29 +65,9 @@ func ResumeLog(at LogPosition) *LogReader {
 // readerOf returns a reader for some segments as they were listed. It ends there, however the log grows.
 func readerOf(list []segment) *LogReader { return &LogReader{isBounded: true, bounds: list} }
 
-// LastOfLog returns a reader for about the last bytes of a log, or of the run before the latest. whole says that it skips nothing.
-func LastOfLog(dir string, bytes int64, previous bool) (r *LogReader, whole bool, err error) {
-	list, err := segments(dir)
-	r = &LogReader{}
-	if previous {
-		list = previousRun(list)
-		r = readerOf(list)
-	}
-
-	for _, s := range slices.Backward(list) {
-		r.at = LogPosition{Run: s.Run, Part: s.Part}
-		if s.Size > bytes {
-			r.at.Offset, r.inLine = s.Size-bytes-1, true // the byte before tells whether a line begins here
-			return r, false, nil
-		}
-		bytes -= s.Size
-	}
-	return r, true, err
-}
-
 // Position returns the place after the lines that were read. It reports false while the reader is in the middle of a line.
 func (r *LogReader) Position() (LogPosition, bool) {
-	return r.at, !r.inLine && r.joiner.open[0].text.Len()+r.joiner.open[1].text.Len() == 0
+	return r.at, r.joiner.open[0].text.Len()+r.joiner.open[1].text.Len() == 0
 }
 
 // LogState says why [LogReader.Read] has returned.
@@ -141,7 +121,7 @@ func (r *LogReader) read(dir string, portion int, final bool, each func(LogLine)
 		mayGrow := !r.isBounded && !final && !r.at.Ended && time.Since(written).Abs() < followPatience
 		switch {
 		case !slices.ContainsFunc(later, func(s segment) bool { return s.Size > 0 }):
-			if final {
+			if final && !r.isCut {
 				return LogAtEnd, r.joiner.flush(each)
 			}
 			return LogAtEnd, nil
@@ -155,12 +135,12 @@ func (r *LogReader) read(dir string, portion int, final bool, each func(LogLine)
 			r.joiner.skip()
 			r.Gaps++
 		}
-		r.at, r.inLine = LogPosition{Run: later[0].Run, Part: later[0].Part}, false
+		r.at = LogPosition{Run: later[0].Run, Part: later[0].Part}
 	}
 }
 
 // segmentBuffers holds the *bufio.Reader of [LogReader].
-var segmentBuffers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 8<<10) }}
+var segmentBuffers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 32<<10) }}
 
 // readSegment reads up to the offset end, or until the segment or the portion ends. It returns the time of the segment's last write,
 // which is zero if the segment is gone.
@@ -183,7 +163,7 @@ func (r *LogReader) readSegment(dir string, end int64, portion *int, each func(L
 	lines.Reset(io.NewSectionReader(file, r.at.Offset, max(0, min(end, info.Size())-r.at.Offset)))
 
 	for *portion > 0 {
-		line, err := lines.ReadBytes('\n')
+		line, err := readLine(lines)
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -194,8 +174,7 @@ func (r *LogReader) readSegment(dir string, end int64, portion *int, each func(L
 		*portion -= len(line)
 
 		parsed, ended, err := parseLogLine(bytes.TrimSuffix(line, []byte("\n")))
-		if r.inLine || err != nil {
-			r.inLine = false
+		if err != nil {
 			continue
 		}
 		if ended {
@@ -208,4 +187,16 @@ func (r *LogReader) readSegment(dir string, end int64, portion *int, each func(L
 		}
 	}
 	return info.ModTime(), nil
+}
+
+// readLine returns the next line with its line break. The bytes are valid until the next read.
+func readLine(lines *bufio.Reader) ([]byte, error) {
+	line, err := lines.ReadSlice('\n')
+	if !errors.Is(err, bufio.ErrBufferFull) {
+		return line, err
+	}
+
+	line = bytes.Clone(line)
+	rest, err := lines.ReadBytes('\n')
+	return append(line, rest...), err
 }

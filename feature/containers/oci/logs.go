@@ -78,20 +78,19 @@ func previousRun(list []segment) []segment {
 // readSegments passes on the selected lines of some segments, and returns the reader after them. It skips a segment that was
 // removed meanwhile.
 func readSegments(ctx context.Context, dir string, list []segment, o LogOptions, each func(LogLine) error) (*LogReader, error) {
-	take := each
-	var last []LogLine
-	if o.Tail > 0 {
-		take = func(l LogLine) error {
-			if len(last) == o.Tail {
-				last = last[1:]
-			}
-			last = append(last, l)
-			return nil
-		}
+	span, err := spanOf(dir, list, o.Since, o.Until)
+	if err != nil {
+		return nil, err
+	}
+	span.isClosed = true
+
+	if o.Tail <= 0 {
+		r, _, err := readWindow(ctx, dir, span, WholeLog, o, each)
+		return r, err
 	}
 
-	r, follows := readerOf(list), o.Follow && !o.Previous
-	if _, err := r.read(dir, math.MaxInt, !follows, matching(ctx, o, take)); err != nil {
+	r, last, err := readTail(ctx, dir, span, o)
+	if err != nil {
 		return nil, err
 	}
 	for _, l := range last {
@@ -100,6 +99,36 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 		}
 	}
 	return r, nil
+}
+
+// readTail returns the last selected lines of a span, and the reader after them. It reads ever larger ends until it has enough.
+func readTail(ctx context.Context, dir string, span LogSpan, o LogOptions) (*LogReader, []LogLine, error) {
+	for window := int64(FirstLogWindow); ; window *= LogWindowGrowth {
+		var last []LogLine
+		r, whole, err := readWindow(ctx, dir, span, window, o, func(l LogLine) error {
+			if len(last) == o.Tail {
+				last = last[1:]
+			}
+			last = append(last, l)
+			return nil
+		})
+		if err != nil || whole || len(last) == o.Tail {
+			return r, last, err
+		}
+	}
+}
+
+// readWindow passes on the selected lines in the last bytes of a span. Its results are those of [LogSpan.Last].
+func readWindow(ctx context.Context, dir string, span LogSpan, window int64, o LogOptions, each func(LogLine) error,
+) (r *LogReader, whole bool, err error) {
+	r, whole, err = span.Last(dir, window)
+	if err != nil {
+		return nil, false, err
+	}
+
+	follows := o.Follow && !o.Previous
+	_, err = r.read(dir, math.MaxInt, !follows, matching(ctx, o, each))
+	return r, whole, err
 }
 
 // matching passes on the masked lines that Since, Until and Grep select, until the context ends.
