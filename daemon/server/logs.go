@@ -17,19 +17,12 @@ import (
 func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
 	out.ResponseHeader().Set(apiv1.LogsHeader, "1")
 	out.ResponseHeader().Set(apiv1.LogsUntilHeader, "1")
-	q, err := logs.Parse(req)
-	if err == nil && q.Raw && !s.forMachines {
-		err = s.admitRaw(ctx, q.Key, req.GetAll())
-	}
 
-	switch {
-	case err != nil:
-	case req.GetAll() && s.forMachines:
-		err = s.mergedLogs.SendOwn(ctx, q, out.Send)
-	case req.GetAll():
-		err = s.mergedLogs.Send(ctx, q, out.Send)
-	default:
-		err = s.sendOneLog(ctx, req, q, out.Send)
+	var err error
+	if out.Conn().RequestHeader().Get(apiv1.LogBatchesHeader) == "" {
+		err = s.sendLogs(ctx, req, out.Send)
+	} else {
+		err = logs.InBatches(out.Send, func(add func(*apiv1.LogLine) error) error { return s.sendLogs(ctx, req, add) })
 	}
 
 	if req.GetFollow() && isStopping(ctx) { // the caller must not take this for the end of the log
@@ -39,6 +32,23 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 		return nil
 	}
 	return rpc.Error(err)
+}
+
+func (s *Server) sendLogs(ctx context.Context, req *apiv1.LogsRequest, send func(*apiv1.LogLine) error) error {
+	q, err := logs.Parse(req)
+	if err == nil && q.Raw && !s.forMachines {
+		err = s.admitRaw(ctx, q.Key, req.GetAll())
+	}
+
+	switch {
+	case err != nil:
+		return err
+	case req.GetAll() && s.forMachines:
+		return s.mergedLogs.SendOwn(ctx, q, send)
+	case req.GetAll():
+		return s.mergedLogs.Send(ctx, q, send)
+	}
+	return s.sendOneLog(ctx, req, q, send)
 }
 
 // admitRaw treats a request for raw output as one to reveal the secrets that it may show. A merged one may show any of its namespace.

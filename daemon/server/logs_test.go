@@ -6,11 +6,14 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"connectrpc.com/connect"
 
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/feature/logs/logtest"
@@ -73,5 +76,37 @@ func TestOnlyLongLinesAreCompressedForAnotherMachine(t *testing.T) {
 		if compressed := flags == 1; compressed != want {
 			t.Errorf("a line of %d bytes: compressed is %t", len(text), compressed)
 		}
+	}
+}
+
+func TestAnotherMachineGetsLinesInBatchesIfItAsks(t *testing.T) {
+	const lines = 5000
+	machine := logtest.New(t, 1<<20)
+	machine.Write("web-1", 1, 1, slices.Repeat([]string{logtest.Line(time.Now(), "hello")}, lines)...)
+	server := httptest.NewTLSServer((&Server{cfg: Config{Logs: machine.Store}}).ForMembers().Handler())
+	defer server.Close()
+
+	other := NewMemberClient(server.Client(), strings.TrimPrefix(server.URL, "https://"))
+	req := &apiv1.LogsRequest{All: true, Key: &apiv1.Key{Namespace: "shop"}}
+	messages, got := 0, 0
+	err := rpc.ReadLogs(t.Context(), other, req, func(batch []*apiv1.LogLine) error {
+		messages++
+		got += len(batch)
+		return nil
+	})
+	if err != nil || got != 1+lines || messages > lines/10 { // their number comes first
+		t.Errorf("got %d lines in %d messages (%v), want %d in few", got, messages, err, 1+lines)
+	}
+
+	single, err := other.Logs(t.Context(), req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer single.Close()
+	for got = 0; single.Receive(); {
+		got++
+	}
+	if got != 1+lines {
+		t.Errorf("a caller that knows no batches got %d messages, want %d", got, 1+lines)
 	}
 }

@@ -41,13 +41,22 @@ func clientWith(h *http.Client, machine string, with ...connect.Interceptor) api
 		StarlingClient: apiv1connect.NewStarlingClient(h, url, intercept, connect.WithReadMaxBytes(maxAnswer)),
 		measure: connect.NewClient[apiv1.MeasureRequest, apiv1.Measurements](h, url+apiv1connect.StarlingMeasureProcedure, intercept,
 			connect.WithReadMaxBytes(telemetry.MaxAnswer)),
+		logs: connect.NewClient[apiv1.LogsRequest, apiv1.LogLine](h, url+apiv1connect.StarlingLogsProcedure, intercept,
+			connect.WithReadMaxBytes(maxAnswer), connect.WithAcceptCompression("gzip", nil, nil)),
 	}
 }
 
-// briefClient has a lower limit for measurements, which a manager asks for every few seconds.
+// briefClient has a lower limit for measurements, which a manager asks for every few seconds. It takes logs
+// uncompressed, since gzip would cost more than reading them.
 type briefClient struct {
 	apiv1connect.StarlingClient
 	measure *connect.Client[apiv1.MeasureRequest, apiv1.Measurements]
+	logs    *connect.Client[apiv1.LogsRequest, apiv1.LogLine]
+}
+
+// Logs implements apiv1connect.StarlingClient.
+func (c briefClient) Logs(ctx context.Context, req *apiv1.LogsRequest) (*connect.ServerStreamForClient[apiv1.LogLine], error) {
+	return c.logs.CallServerStream(ctx, connect.NewRequest(req))
 }
 
 // Measure implements apiv1connect.StarlingClient.

@@ -31,7 +31,7 @@ type feed struct {
 	query   Query
 	began   time.Time
 	arrived chan<- struct{}
-	room    chan struct{} // capacity 1: a line has left the queue
+	room    chan struct{} // capacity 1: lines have left the queue
 	hasPods bool          // only for the merge's goroutine
 
 	mu      sync.Mutex // guards the fields below
@@ -93,7 +93,9 @@ func (f *feed) pop() {
 	f.bytes -= len(f.queue[0].line.GetLine()) + lineBytes
 	f.queue[0] = queued{}
 	f.queue = f.queue[1:]
-	syncs.Signal(f.room)
+	if f.live || f.bytes <= queueBytes/2 { // within the backlog, a wake-up for each line would cost more than the line
+		syncs.Signal(f.room)
+	}
 }
 
 // keepReading starts or stops the reading of a machine. With late, the merge has begun, and does not wait for its backlog.

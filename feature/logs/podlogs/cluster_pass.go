@@ -11,18 +11,14 @@ import (
 
 // Pass passes on the answer of another machine.
 func Pass(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1.LogsRequest, send sendLine) error {
-	in, err := other.Logs(ctx, req)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-
-	for in.Receive() {
-		if err := send(in.Msg()); err != nil {
-			return err
+	return rpc.ReadLogs(ctx, other, req, func(lines []*apiv1.LogLine) error {
+		for _, l := range lines {
+			if err := send(l); err != nil {
+				return err
+			}
 		}
-	}
-	return in.Err()
+		return nil
+	})
 }
 
 // requestOf returns the request for a machine's part of a merged stream.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/syncs"
@@ -134,21 +135,21 @@ func (f *follower) sayWhy(ctx context.Context, o *apiv1.Object) {
 
 func (f *follower) print(ctx context.Context, p *apiv1.Object, container string) {
 	at := f.printed[p.GetId()+container]
-	lines, err := f.Peer.Logs(ctx, &apiv1.LogsRequest{Key: p.GetKey(), Container: container, SinceMs: at.ms})
-	if err != nil {
-		return
-	}
-	defer lines.Close()
-	for skip := at.lines; lines.Receive(); skip-- {
-		if skip > 0 {
-			continue
+	req, skip := &apiv1.LogsRequest{Key: p.GetKey(), Container: container, SinceMs: at.ms}, at.lines
+	_ = rpc.ReadLogs(ctx, f.Peer, req, func(lines []*apiv1.LogLine) error { // the next look continues
+		var text strings.Builder
+		for _, l := range lines[min(skip, int64(len(lines))):] {
+			if ms := l.GetTimeNs() / 1e6; ms > at.ms {
+				at = position{ms, 1}
+			} else if ms == at.ms {
+				at.lines++
+			}
+			fmt.Fprintln(&text, strings.TrimSuffix(string(l.GetLine()), "\n"))
 		}
-		if ms := lines.Msg().GetTimeNs() / 1e6; ms > at.ms {
-			at = position{ms, 1}
-		} else if ms == at.ms {
-			at.lines++
-		}
-		fmt.Fprintln(f.Out, strings.TrimSuffix(string(lines.Msg().GetLine()), "\n"))
-	}
+
+		skip = max(0, skip-int64(len(lines)))
+		fmt.Fprint(f.Out, text.String())
+		return nil
+	})
 	f.printed[p.GetId()+container] = at
 }

@@ -3,12 +3,12 @@ package containers
 import (
 	"bytes"
 	"context"
-	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
@@ -103,6 +103,8 @@ type logReader struct {
 	req    *apiv1.LogsRequest // its tail is that of the flag
 	stamps bool
 	output string // json, or empty for text
+	// printed holds the whole lines that are not written yet.
+	printed bytes.Buffer
 }
 
 // printOne prints the output of one container, or the requests of a site.
@@ -175,6 +177,7 @@ const usualContainer = "app"
 func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) {
 	return func(l *apiv1.LogLine) {
 		if l.GetStream() == logs.StreamNotice {
+			r.flush()
 			r.c.Term.Say("%s", l.GetLine())
 		} else {
 			each(l)
@@ -182,19 +185,20 @@ func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) 
 	}
 }
 
+// receive calls each for the lines of an answer, and writes once for each message.
 func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	lines, err := r.c.Conn.Peer().Logs(ctx, req)
-	if err != nil {
-		return err
-	}
-	defer lines.Close()
+	return rpc.ReadLogs(ctx, r.c.Conn.Peer(), req, func(lines []*apiv1.LogLine) error {
+		for _, l := range lines {
+			each(l)
+		}
+		r.flush()
+		return nil
+	})
+}
 
-	for lines.Receive() {
-		each(lines.Msg())
-	}
-	return lines.Err()
+func (r *logReader) flush() {
+	_, _ = r.printed.WriteTo(r.c.Term.Logs()) // execute reports an error
+	r.printed.Reset()
 }
 
 // print prints a line of a container or a site. Only text has the prefix.
@@ -210,5 +214,7 @@ func (r *logReader) print(prefix string, l *apiv1.LogLine) {
 	if l.GetStream() == telemetry.StreamAccess {
 		prefix += l.GetMachine() + " | "
 	}
-	_, _ = io.WriteString(r.c.Term.Logs(), prefix+string(bytes.TrimSuffix(l.GetLine(), []byte("\n")))+"\n") // execute reports an error
+	r.printed.WriteString(prefix)
+	r.printed.Write(bytes.TrimSuffix(l.GetLine(), []byte("\n")))
+	r.printed.WriteByte('\n')
 }

@@ -39,9 +39,9 @@ func (r *logReader) printJSON(l *apiv1.LogLine) {
 		out.Exact = text
 	}
 
-	encoder := json.NewEncoder(r.c.Term.Logs())
+	encoder := json.NewEncoder(&r.printed)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(out) // execute reports an error
+	_ = encoder.Encode(out) // strings always have a form
 }
 
 // withSource adds the pod, the container and the machine to the lines of one container. A peer names them only in a merged stream.

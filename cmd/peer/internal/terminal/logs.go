@@ -14,7 +14,7 @@ import (
 // IsScreen reports whether the standard output is a terminal.
 func IsScreen() bool { return term.IsTerminal(int(os.Stdout.Fd())) }
 
-// Logs returns the writer for the output of containers, which takes one line at a time. A file or a pipe gets the bytes as they are.
+// Logs returns the writer for the output of containers, which takes whole lines. A file or a pipe gets the bytes as they are.
 // A terminal would obey them, so it gets only the colours, and all other control characters as text.
 func (t *Terminal) Logs() io.Writer {
 	if !t.Screen {
@@ -26,11 +26,16 @@ func (t *Terminal) Logs() io.Writer {
 type screenLogs struct{ out io.Writer }
 
 // Write implements [io.Writer].
-func (s screenLogs) Write(line []byte) (int, error) {
-	if _, err := io.WriteString(s.out, forScreen(string(line))); err != nil {
+func (s screenLogs) Write(lines []byte) (int, error) {
+	var shown strings.Builder
+	for line := range strings.Lines(string(lines)) {
+		shown.WriteString(forScreen(line))
+	}
+
+	if _, err := io.WriteString(s.out, shown.String()); err != nil {
 		return 0, err
 	}
-	return len(line), nil
+	return len(lines), nil
 }
 
 // colors matches the sequences that set colours and styles.

@@ -9,7 +9,10 @@ import (
 	"net/http"
 	"time"
 
+	"connectrpc.com/connect"
+
 	"starling.dev/starling/api"
+	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/secrets"
@@ -85,7 +88,7 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	calls.Handle("POST /api/plan", call(edit.plan))
 	calls.Handle("POST /api/apply", call(edit.apply))
 	calls.Handle("GET /api/overview", stream(peer.Overview))
-	calls.Handle("GET /api/logs", stream(peer.Logs))
+	calls.Handle("GET /api/logs", stream(s.logs))
 	calls.Handle("GET /api/exec", socket(terminal(peer)))
 	calls.Handle("GET /api/run", socket(runCommand(ctx, s.cfg.Program)))
 
@@ -93,6 +96,11 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	all.Handle("/api/", private(s.token, calls))
 	all.Handle("/", assets())
 	return local(all)
+}
+
+// logs opens a stream of lines in batches.
+func (s *Server) logs(ctx context.Context, req *apiv1.LogsRequest) (*connect.ServerStreamForClient[apiv1.LogLine], error) {
+	return s.cfg.Peer.Logs(rpc.WithLogBatches(ctx), req)
 }
 
 // reveal returns the differences of an object with the values of its secrets.

@@ -135,10 +135,15 @@ test("a time range includes its last minute, and says when it has more lines tha
 test("a line has its date, no escape sequences, and all its text on request", async (t) => {
   const { page, server } = await show(t, item("Deployment"), { tab: "/logs" });
   const timeNs = `${Date.UTC(2030, 2, 14, 12)}000000`;
-  const say = (text) => server.send("logs", { timeNs, stream: "stdout", machine: "m1", line: btoa(text) });
+  const sources = [{ stream: "stdout", machine: "m1" }];
+  const say = (...texts) => server.send("logs", {
+    batch: {
+      sources, sourceOf: texts.map(() => 0), timesNs: texts.map(() => timeNs),
+      lengths: texts.map((text) => text.length), text: btoa(texts.join("")),
+    },
+  });
 
-  await say("\x1b[38:5:9mred\x1b(B\x1b[m \x1b]8;;https://example.com\x1b\\link\x1b]8;;\x07\r");
-  await say(`${"x".repeat(5000)} the end`);
+  await say("\x1b[38:5:9mred\x1b(B\x1b[m \x1b]8;;https://example.com\x1b\\link\x1b]8;;\x07\r", `${"x".repeat(5000)} the end`);
   await page.getByText("red link", { exact: true }).waitFor();
   await page.getByRole("button", { name: "Show all" }).waitFor();
   assert.match(await page.getByRole("log").innerText(), /1[45] Mar/);

@@ -55,8 +55,9 @@
  * @typedef {{name: string, values: (number | string)[]}} Values a gap is "NaN"
  * @typedef {{startMs: string, stepMs: string, series: Values[], missing: Record<string, string>}} Series
  * @typedef {{timeNs: string, stream: string, line: string, pod: string, container: string, machine: string, resolves: boolean}} LogLine
+ * @typedef {{sources: LogLine[], sourceOf: number[], timesNs: string[], lengths: number[], text: string}} LogBatch
  * @typedef {{key: Key, machine: string, name: string, role: string, timeMs: string, used: string, size: string,
- *   sync?: string, syncPercent?: string}} VolumeData
+ *   sync?: string, syncPercent?: string, countedMs?: string}} VolumeData
  */
 
 export {};

@@ -7,7 +7,7 @@ import { Card } from "../parts/layout.js";
 import { Failed } from "../parts/notes.js";
 
 /**
- * @import { Key, LogLine } from "../core/types.js"
+ * @import { Key, LogBatch, LogLine } from "../core/types.js"
  * @typedef {{grep: string, sinceMs: number, untilMs: number}} Filter a time of 0 leaves that end of the range open
  * @typedef {{id: number, time: string, source: string, text: string, stream: string}} Line
  * @typedef {{lines: Line[], notices: Line[], full?: boolean, failure?: Error, ended?: boolean}} Log if full, earlier lines may be missing
@@ -35,6 +35,23 @@ function lineOf(line, id) {
   const time = Number(line.timeNs) ? clock.format(Number(line.timeNs) / 1e6) : "";
   const source = [line.pod || line.machine, line.container !== "app" && line.container].filter(Boolean).join("/");
   return { id, time, source, stream: line.stream, text };
+}
+
+/**
+ * Returns the lines of a message.
+ * @param {LogLine & {batch?: LogBatch}} message
+ * @returns {LogLine[]}
+ */
+function unpack(message) {
+  const { batch } = message;
+  if (!batch) return [message];
+
+  const text = atob(batch.text);
+  let end = 0;
+  return batch.lengths.map((length, i) => {
+    end += length;
+    return { ...batch.sources[batch.sourceOf[i]], timeNs: batch.timesNs[i], line: btoa(text.slice(end - length, end)) };
+  });
 }
 
 /**
@@ -103,7 +120,7 @@ function useLines(request, attempt) {
 
     setState(empty);
     const timer = setInterval(flush, 150);
-    const stream = open("logs", request, take, (failure) => {
+    const stream = open("logs", request, (message) => unpack(message).forEach(take), (failure) => {
       flush();
       setState((s) => ({ ...s, failure, ended: true }));
     });
