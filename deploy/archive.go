@@ -13,6 +13,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/klauspost/compress/zstd"
+
+	"starling.dev/starling/internal/textfile"
 )
 
 // image is an image in a file of this computer. The caller closes it.
@@ -102,6 +104,9 @@ func entriesOf(file *os.File) (map[string]*io.SectionReader, error) {
 	return entries, nil
 }
 
+// maxJSON is the size of the largest manifest or configuration in an archive, in bytes.
+const maxJSON = 20 << 20
+
 // decode decodes an entry with JSON, and returns its text.
 func decode(entries map[string]*io.SectionReader, name string, into any) ([]byte, error) {
 	entry := entries[path.Clean(name)]
@@ -109,7 +114,7 @@ func decode(entries map[string]*io.SectionReader, name string, into any) ([]byte
 		return nil, fmt.Errorf("the archive lacks %s", name)
 	}
 
-	raw, err := io.ReadAll(entry)
+	raw, err := textfile.Read(name, io.NewSectionReader(entry, 0, entry.Size()), maxJSON)
 	if err != nil {
 		return nil, err
 	}

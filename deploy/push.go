@@ -21,12 +21,17 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/kinds/host"
 )
 
 // push sends the parts of an image that the peer lacks, and returns its digest. Layers are compressed for the
 // transfer only. So their digests are known beforehand, and a layer that the peer has is never read.
 func (s Session) push(ctx context.Context, tag reference.NamedTagged, image *image) (digest v1.Hash, err error) {
 	layers, config := image.config.RootFS.DiffIDs, image.rawConfig
+	if err := host.CheckLayers(reference.FamiliarString(tag), len(layers)); err != nil {
+		return digest, err
+	}
+
 	r := repository{Session: s, url: "http://peer/v2/" + tag.Name()}
 	manifest := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Layers: make([]v1.Descriptor, len(layers))}
 	doing, done := "sending", "sent"

@@ -54,7 +54,7 @@ func (s *Store) tryEndpoints(ctx context.Context, ref imageRef, use func(*endpoi
 		e.transport.CloseIdleConnections()
 
 		step, _ := errors.AsType[*lifecycle.Error](err)
-		if err == nil || ctx.Err() != nil || (step != nil && step.Code == api.ImagePlatform) {
+		if err == nil || ctx.Err() != nil || (step != nil && (step.Code == api.ImagePlatform || step.Code == api.TooLarge)) {
 			return err
 		}
 		failures = append(failures, err)

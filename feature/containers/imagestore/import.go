@@ -34,6 +34,11 @@ func (s *Store) importArchive(ctx context.Context, r io.Reader) ([]images.Image,
 	if err != nil {
 		return nil, err
 	}
+	for _, image := range named { // before any is named
+		if err := checkLayers(ctx, store, image.Name, image.Target); err != nil {
+			return nil, err
+		}
+	}
 	for _, image := range named {
 		if err := s.accept(ctx, image.Name, image.Target, untilRemoved); err != nil {
 			return nil, err

@@ -117,6 +117,9 @@ func (s *Store) fetchParts(ref imageRef, target ocispec.Descriptor, members *swa
 			}
 
 			children, err := s.resume(ctx, registry, part)
+			if err == nil && images.IsManifestType(part.MediaType) {
+				err = checkParts(ref.given, children)
+			}
 			if err == nil && images.IsConfigType(part.MediaType) {
 				found, _ := images.Platforms(ctx, s.client.ContentStore(), target)
 				err = cmp.Or(platformError(ref, found), s.retainLayers(ctx, part)) // before any layer is fetched

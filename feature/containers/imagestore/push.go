@@ -170,6 +170,9 @@ func (r request) putManifest() error {
 	if err == nil {
 		err = content.WriteBlob(ctx, r.content, uploadPrefix+rand.Text(), bytes.NewReader(raw), target)
 	}
+	if err == nil {
+		err = checkLayers(ctx, r.content, ref.name, target)
+	}
 	if err != nil {
 		return err
 	}

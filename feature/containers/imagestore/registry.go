@@ -97,8 +97,8 @@ func classify(kind string, err error) (status int, code string) {
 		return http.StatusRequestedRangeNotSatisfiable, subject + "_INVALID"
 	case errdefs.IsFailedPrecondition(err):
 		return http.StatusBadRequest, "DIGEST_INVALID"
-	case ok && (step.Code == api.ImagePlatform || step.Code == api.Unauthorized): // after MANIFEST_INVALID, clients would try other formats
-		return http.StatusForbidden, "DENIED"
+	case ok && (step.Code == api.ImagePlatform || step.Code == api.Unauthorized || step.Code == api.TooLarge):
+		return http.StatusForbidden, "DENIED" // after MANIFEST_INVALID, clients would try other formats
 	case ok && step.Code == api.Invalid:
 		return http.StatusBadRequest, subject + "_INVALID"
 	}

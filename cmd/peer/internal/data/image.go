@@ -18,6 +18,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/deploy"
 	"starling.dev/starling/internal/progress"
 )
 
@@ -148,6 +149,10 @@ func loadArchives(ctx context.Context, c *command.Parts, files []string) error {
 }
 
 func loadArchive(ctx context.Context, c *command.Parts, file string) (*apiv1.ImagesResponse, error) {
+	if err := deploy.CheckArchive(file); err != nil && file != terminal.StdinName {
+		return nil, err
+	}
+
 	archive, err := c.Term.Open(ctx, file)
 	if err != nil {
 		return nil, err
