@@ -20,6 +20,9 @@ func (s Style) Volumes(list []*apiv1.VolumeData) string {
 			age = s.ago(d.GetTimeMs())
 		}
 		used := size(d.GetUsed())
+		if d.GetCountedMs() > 0 {
+			used += " (" + s.ago(d.GetCountedMs()) + ")"
+		}
 		if d.GetRole() == "sync copy" { // it is not mounted
 			used, age = none, none
 		}

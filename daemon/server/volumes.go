@@ -30,11 +30,11 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { points = rollback.Points(c) }); err != nil {
 		return nil, rpc.Error(err)
 	}
-	for _, i := range s.cfg.Volumes.List(ctx) {
+	for _, i := range s.cfg.Volumes.List(ctx, req.GetCountIn()...) {
 		out.Data = append(out.Data, &apiv1.VolumeData{
 			Key: rpc.KeyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation,
 			TimeMs: max(i.Time.UnixMilli(), 0), Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
-			Before: snapshots.ChangeSetAfter(points, self, i),
+			Before: snapshots.ChangeSetAfter(points, self, i), CountedMs: max(i.Counted.UnixMilli(), 0),
 		})
 	}
 	others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {

@@ -78,6 +78,7 @@ type volumeDir struct {
 	unmounts  atomic.Int64 // changes when a pair unmounts some data
 	progress  atomic.Pointer[Progress]
 	copied    sync.Map // of copyTime, by machine
+	counts    counts
 	// swapping keeps the spare file from being overwritten while a reader still has it open as the record.
 	swapping sync.RWMutex
 }

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"iter"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"starling.dev/starling/api"
@@ -208,13 +205,19 @@ type Item struct {
 	record.Data
 	Dir        string
 	Used, Size int64 // bytes
+	// Counted is when the files were counted for Used. It is zero if Used is current.
+	Counted time.Time
 	// Source is the value of [record.Data.From], which the role of discarded data does not tell.
 	Source string
 	Progress
 }
 
-// List returns all data, and makes it readable.
-func (s *Store) List(ctx context.Context) (list []Item) {
+// AllNamespaces stands for every namespace in the arguments of [Store.List].
+const AllNamespaces = "*"
+
+// List returns all data, and makes it readable. In the namespaces that exact names, it counts all files again.
+func (s *Store) List(ctx context.Context, exact ...string) (list []Item) {
+	began := time.Now()
 	for _, key := range s.keys() {
 		n := s.name(key)
 		r, err := n.read()
@@ -225,6 +228,8 @@ func (s *Store) List(ctx context.Context) (list []Item) {
 		if known.Live != nil {
 			r.Learn(known.Live.ID, known.Live.Claim)
 		}
+		n.counts.prune(r)
+		isExact := slices.Contains(exact, key.Namespace) || slices.Contains(exact, AllNamespaces)
 		for _, d := range r.Data {
 			k := n.disk(d)
 			if d.Role == record.Snapshot { // there may be many
@@ -239,7 +244,7 @@ func (s *Store) List(ctx context.Context) (list []Item) {
 			}
 			item := n.item(key, d, known)
 			if !s.isFrozen(key, d) {
-				item.Used = k.usage()
+				item.Used, item.Counted = n.listedUsage(ctx, d, began, isExact)
 			}
 			if item.Role == record.Home && known.Live != nil {
 				item.Size, item.Progress = known.Live.Size, *cmp.Or(n.progress.Load(), &Progress{})
@@ -301,21 +306,6 @@ func (s *Store) isFrozen(key api.Key, d *record.Data) bool {
 	}
 	status, err := s.synced.node.Image(key, d.Name).Status()
 	return err == nil && status.Frozen
-}
-
-// usage returns the space that the data takes, in bytes. It skips files that it can't read.
-func (k disk) usage() (bytes int64) {
-	if k.device() != "" {
-		return k.used()
-	}
-	_ = filepath.Walk(k.data(), func(_ string, info fs.FileInfo, err error) error {
-		if err == nil && !info.IsDir() {
-			s := info.Sys().(*syscall.Stat_t)
-			bytes += s.Blocks * 512 / max(int64(s.Nlink), 1)
-		}
-		return nil
-	})
-	return bytes
 }
 
 // Dirs returns the files and directories that take up the disk, with their volumes.

@@ -45,8 +45,8 @@ func (s *Store) Usage(key api.Key, version string, size int64) (Usage, error) {
 	return u, nil
 }
 
-// Used returns the bytes that one version of a volume takes at its home, as [Store.List] does. It visits all files of a volume without
-// a size.
+// Used returns the bytes that one version of a volume takes at its home. It counts all files of a volume without a size, and
+// [Store.List] then shows that count.
 func Used(s *Store, key api.Key, version string) (int64, error) {
 	n := s.name(key)
 	r, err := n.read()
@@ -57,7 +57,12 @@ func Used(s *Store, key api.Key, version string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return n.disk(d).usage(), nil
+
+	if n.disk(d).sized() {
+		return n.disk(d).usage(), nil
+	}
+	counted := <-n.counts.start(n.disk(d), d)
+	return counted.Val.(count).bytes, nil
 }
 
 // CopyTimes returns when each of a store's periodic copies was last current. Unlike [Store.List], it doesn't look at the data.

@@ -20,7 +20,7 @@ func (w Writer) MayDiscard(ctx context.Context, req *apiv1.DiscardDataRequest) e
 		return rpc.Error(fault)
 	}
 
-	all, err := w.Volumes(ctx, &apiv1.VolumesRequest{})
+	all, err := w.Volumes(ctx, &apiv1.VolumesRequest{CountIn: []string{key.Namespace}})
 	if err != nil {
 		return err
 	}

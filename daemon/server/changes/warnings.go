@@ -68,7 +68,12 @@ func (w Writer) DescribeMoves(ctx context.Context, moves []peer.Move) (list []st
 	if len(moves) == 0 {
 		return nil
 	}
-	got, _ := w.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, the sizes are left out
+
+	req := &apiv1.VolumesRequest{}
+	for _, m := range moves {
+		req.CountIn = append(req.CountIn, m.Volume.Namespace)
+	}
+	got, _ := w.Volumes(ctx, req) // without it, the sizes are left out
 	for _, m := range moves {
 		text := fmt.Sprintf("%s moves from %s to %s", m.Volume, m.From, m.To)
 		risk := ""

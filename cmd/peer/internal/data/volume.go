@@ -44,13 +44,20 @@ It deletes nothing, and works without the old machine. The data that has those w
 // listCommand returns `peer volume ls`.
 func listCommand(c *command.Parts) *cobra.Command {
 	var output string
-	var deleted bool
+	var deleted, count bool
 	list := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"},
-		Short:   "List the data on all machines: homes, copies, snapshots, and data that was set aside",
+		Short: "List the data on all machines: homes, copies, snapshots, and data that was set aside",
+		Long: "List the data on all machines: homes, copies, snapshots, and data that was set aside.\n\n" +
+			"The usage of a volume without a size comes from counting its files. For many files, the list shows an earlier count, " +
+			"and its age.",
 		Example: "  peer volume ls", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			got, err := c.Conn.Peer().Volumes(cmd.Context(), &apiv1.VolumesRequest{})
+			req := &apiv1.VolumesRequest{}
+			if count {
+				req.CountIn = []string{cmp.Or(c.Keys.Namespace(), "*")}
+			}
+			got, err := c.Conn.Peer().Volumes(cmd.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -63,6 +70,7 @@ func listCommand(c *command.Parts) *cobra.Command {
 		},
 	}
 	list.Flags().BoolVar(&deleted, "deleted", false, "only the data of deleted volumes, which a rollback brings back")
+	list.Flags().BoolVar(&count, "count", false, "count the files of all volumes without a size now, however long that takes")
 	c.Term.TableFlag(list, &output)
 	return list
 }

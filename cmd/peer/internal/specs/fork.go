@@ -159,7 +159,7 @@ func showCopying(ctx context.Context, c *command.Parts, name string, copies []*a
 
 	count := progress.Counter(ctx, "copying the data")
 	for total > 0 && syncs.After(ctx, time.Second) {
-		got, _ := c.Conn.Peer().Volumes(ctx, &apiv1.VolumesRequest{}) // the call for the fork reports errors
+		got, _ := c.Conn.Peer().Volumes(ctx, &apiv1.VolumesRequest{CountIn: []string{name}}) // the fork reports errors
 		var done int64
 		for _, d := range got.GetData() {
 			if d.GetKey().GetNamespace() == name && d.GetGeneration() == 0 {

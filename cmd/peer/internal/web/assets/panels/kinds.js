@@ -136,6 +136,7 @@ function asOf(d) {
 /** @param {VolumeData} d */
 function usedBy(d) {
   if (d.role === "sync copy") return ""; // it is not mounted
+  if (Number(d.countedMs) > 0) return html`${size(d.used)} <span class="muted">(<${Time} ms=${d.countedMs} />)</span>`;
   return `${size(d.used)}${Number(d.size) > 0 ? ` of ${size(d.size)}` : ""}`;
 }
 
