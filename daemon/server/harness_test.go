@@ -36,6 +36,8 @@ type machine struct {
 	volumes *volumes.Store
 	vault   *vault.Follower
 	admin   user
+	// vaultDir is the directory that the vault was opened in.
+	vaultDir string
 	// onPause is called while a snapshot is taken, if it is set.
 	onPause func()
 }
@@ -54,7 +56,8 @@ func newMachine(t *testing.T) *machine {
 	t.Helper()
 	m, log := &machine{t: t}, slog.New(slog.DiscardHandler)
 	m.volumes = &volumes.Store{Dir: t.TempDir(), Known: m.known, Pause: m.pause, Log: log}
-	secrets, err := vault.Open(t.TempDir(), rig.KeyOf("m1"))
+	m.vaultDir = t.TempDir()
+	secrets, err := vault.Open(m.vaultDir, rig.KeyOf("m1"))
 	must(t, err)
 
 	m.rig, err = rig.Open(rig.Config{Dir: t.TempDir(), Machine: 1, Machines: 1, Logger: log, Volumes: m.volumes})

@@ -30,6 +30,9 @@ const (
 	maxWritersRequest = 64 << 20
 )
 
+// maxLocalRequest is the limit of one message on the machine's own socket.
+const maxLocalRequest = 256 << 20
+
 // NewMemberClient returns a client for another machine's API. Its connection errors name the machine.
 func NewMemberClient(h *http.Client, machine string) apiv1connect.StarlingClient {
 	return clientWith(h, machine, reach(machine))

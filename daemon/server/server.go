@@ -199,7 +199,7 @@ func callerID(ctx context.Context) (crdt.MachineID, error) {
 }
 
 // minCompressed is the length from which a message of an answer is compressed, in bytes. Each message resets the compressor, which
-// takes far longer than sending a line of a log, and a short message only grows.
+// takes far longer than sending an event, and a short message only grows.
 const minCompressed = 1 << 10
 
 // Handler returns the HTTP handler of the service. It refuses the calls that the server's callers may not make.
@@ -210,7 +210,7 @@ func (s *Server) Handler() http.Handler {
 		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest), connect.WithCompressMinBytes(minCompressed)))
 		return withRequest(mux)
 	}
-	return s.peopleHandler(s.peopleGate(auth.Person))
+	return s.peopleHandler(s.peopleGate(auth.Person), connect.WithReadMaxBytes(maxLocalRequest))
 }
 
 // UserHandler returns the handler for the connections of a [login.Door], and for those of pods. A request is decoded before its

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/audit"
 )
 
@@ -79,6 +80,10 @@ func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
 			Key: rpc.KeyOf(e.GetKey()), Fields: api.Fields(e.GetFields()), Unset: e.GetUnset(),
 			MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(), Seen: e.GetSeen(),
 		}
+		if err := admit.CheckSize(edit); err != nil {
+			return nil, err
+		}
+
 		switch e.GetKind() {
 		case apiv1.EditKind_EDIT_KIND_PATCH:
 			edit.Kind = peer.EditPatch

@@ -3,12 +3,16 @@ package keyfile
 import (
 	"encoding/base64"
 	"fmt"
+	"os"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
 	"starling.dev/starling/internal/textfile"
 )
+
+// MaxSize is the size of the largest file of public or private keys, in bytes.
+const MaxSize = 1 << 20
 
 // Key is one key of a file. The caller checks its text.
 type Key struct {
@@ -21,6 +25,17 @@ const (
 	begin = "---- BEGIN SSH2 PUBLIC KEY ----"
 	end   = "---- END SSH2 PUBLIC KEY ----"
 )
+
+// Read returns the content of a file of at most [MaxSize] bytes.
+func Read(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+
+	return textfile.Read(path, file, MaxSize)
+}
 
 // Parse returns the keys of a file in UTF-8 or UTF-16. It skips empty lines and comments.
 func Parse(name string, data []byte) (keys []Key, err error) {

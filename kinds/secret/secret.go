@@ -62,8 +62,8 @@ var table = api.Table{
 	},
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
-		{Path: Values, Doc: "The values, by name. Each has at most 8Mi. If both sides of a partition create the secret, one side's " +
-			"values count, and the next apply adds the others as NAME.other."},
+		{Path: Values, Doc: "The values, by name. Each has at most 8Mi, and about 1,000 fit. If both sides of a partition create the " +
+			"secret, one side's values count, and the next apply adds the others as NAME.other."},
 		{Path: Values + ".*", Key: config.FileKey},
 		{Path: Generate, Doc: "The values that are generated if they are missing, by name."},
 		{Path: Generate + ".*", Key: config.FileKey},

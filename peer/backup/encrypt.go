@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -32,7 +33,10 @@ func Recipients(keys []string, ask Ask) (list []age.Recipient, err error) {
 		return []age.Recipient{r}, err
 	}
 	for _, key := range keys {
-		file, _ := os.ReadFile(key) // or else it is the key itself
+		file, err := keyfile.Read(key)
+		if err != nil && !errors.As(err, new(*fs.PathError)) { // or else it is the key itself
+			return nil, err
+		}
 		found, err := keyfile.Parse(key, []byte(cmp.Or(string(file), key)))
 		if err != nil {
 			return nil, err
@@ -125,7 +129,7 @@ func Decrypt(from io.Reader, keyFile string, ask Ask) (plain io.Reader, err erro
 }
 
 func identities(file string, ask Ask) ([]age.Identity, error) {
-	raw, err := os.ReadFile(file)
+	raw, err := keyfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

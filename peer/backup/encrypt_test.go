@@ -2,6 +2,8 @@ package backup
 
 import (
 	"bytes"
+	"crypto/rand"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -42,5 +44,26 @@ func TestAPostQuantumKeyOpensItsBackup(t *testing.T) {
 	}
 	if got, err := io.ReadAll(plain); string(got) != "state" {
 		t.Errorf("got %q, %v; want the backup", got, err)
+	}
+}
+
+func TestAnEndlessFileIsNoBackup(t *testing.T) {
+	if _, err := ReadAll(io.MultiReader(strings.NewReader("other"), rand.Reader)); !strings.Contains(fmt.Sprint(err), "not a file that") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+func TestAHugeFileIsNoKey(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(file, make([]byte, 2<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	_, public := Recipients([]string{file}, nil)
+	_, private := identities(file, nil)
+	for _, err := range []error{public, private} {
+		if !strings.Contains(fmt.Sprint(err), "limit of 1 MiB") {
+			t.Errorf("got %v, want the limit", err)
+		}
 	}
 }

@@ -125,7 +125,7 @@ func (w Writer) write(ctx context.Context, set Set) (out *apiv1.ApplyResponse, e
 	}
 	prepared, err := w.prepare(writing, edits, set.Mode, set.OnTerminal)
 	if err == nil && len(prepared.Items) > 0 {
-		err = w.Vault.Put(prepared.Items...)
+		err = w.store(writing, author, prepared)
 	}
 	if err != nil {
 		return nil, rpc.Error(err)
@@ -160,6 +160,25 @@ func (w Writer) prepare(ctx context.Context, edits []peer.Edit, mode admit.Mode,
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: w.Vault, Random: vault.Random, Unattended: unattended}, edits, mode)
 	destruction.DropUnset(prepared.Edits)
 	return prepared, err
+}
+
+// fewItems is the number of values of secrets that take about as long to store and to erase as a plan takes.
+const fewItems = 8
+
+// store writes the new values of secrets to the disk. Before it writes many, it asks the core whether the specs are valid.
+func (w Writer) store(ctx context.Context, who string, p admit.Prepared) error {
+	if len(p.Items) > fewItems {
+		err := w.Read(ctx, func(c *peer.Core) *api.Error {
+			if _, fault := c.Plan(who, p.Edits); fault != nil && fault.Code == api.SpecInvalid {
+				return fault
+			}
+			return nil // the write reports the others, after those that take precedence
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return w.Vault.Put(p.Items...)
 }
 
 // commit hands prepared edits to the core, and returns its answer with the warnings.

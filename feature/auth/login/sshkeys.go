@@ -35,7 +35,7 @@ func Signers(home string, held []Signer) ([]Signer, error) {
 // has no private file, its agent signs.
 func FileSigner(file string, held []Signer) (Signer, error) {
 	private := strings.TrimSuffix(file, ".pub")
-	public, err := os.ReadFile(private + ".pub")
+	public, err := keyfile.Read(private + ".pub")
 	if err != nil {
 		return Signer{}, fmt.Errorf("read the public key: %w; `ssh-keygen -y -f %s` prints it", err, private)
 	}

@@ -98,9 +98,9 @@ func (f restoreFlags) read(ctx context.Context, c *command.Parts, name string) (
 			return nil, err
 		}
 	}
-	plain, err := io.ReadAll(from)
+	plain, err := backup.ReadAll(from)
 	if err != nil {
-		return nil, fmt.Errorf("the backup is damaged or incomplete: %w", err)
+		return nil, err
 	}
 
 	noteVersion(plain, c.Build.Version, c.Term.Say)

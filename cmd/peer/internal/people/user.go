@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/feature/auth/login"
 	"starling.dev/starling/internal/keyfile"
+	"starling.dev/starling/internal/textfile"
 	"starling.dev/starling/peer/identity"
 )
 
@@ -128,15 +128,14 @@ func userAddCommand(c *command.Parts) *cobra.Command {
 
 // readKeys returns the public keys in files, at least one.
 func readKeys(ctx context.Context, term *terminal.Terminal, files []string) (keys []string, err error) {
-	const maxFile = 1 << 20
 	for _, file := range files {
 		in, err := term.Open(ctx, file)
 		if err != nil {
 			return nil, err
 		}
-		raw, err := io.ReadAll(io.LimitReader(in, maxFile))
+		raw, err := textfile.Read(file, in, keyfile.MaxSize)
 		if err := errors.Join(err, in.Close()); err != nil {
-			return nil, fmt.Errorf("read %s: %w", file, err)
+			return nil, fmt.Errorf("read the keys: %w", err)
 		}
 
 		found, err := keyfile.Parse(file, raw)

@@ -14,6 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/textfile"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -54,7 +55,7 @@ func (s Secret) set(ctx context.Context, note string, source secret.Source, valu
 	return s.change(ctx, note, func(_ api.Fields, e *apiv1.Edit) error {
 		e.ValuesAre = string(source)
 		for name, value := range values {
-			if !utf8.ValidString(value) {
+			if !utf8.ValidString(value) || strings.Contains(value, "\x00") {
 				return fmt.Errorf("the value of %s is not text; encode it, for example with base64", name)
 			}
 			e.Fields[valuePath(name)] = api.Str(value)
@@ -65,7 +66,7 @@ func (s Secret) set(ctx context.Context, note string, source secret.Source, valu
 
 // Set sets a value. If the value is a single line, Set removes the line break at its end.
 func (s Secret) Set(ctx context.Context, name string, from io.Reader) error {
-	raw, err := io.ReadAll(io.LimitReader(from, 2*secret.MaxValue))
+	raw, err := textfile.Read("the value of "+name, from, secret.MaxValue+len("\r\n"))
 	if err != nil {
 		return err
 	}

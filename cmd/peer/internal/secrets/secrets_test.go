@@ -1,6 +1,8 @@
 package secrets
 
 import (
+	"crypto/rand"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,5 +26,11 @@ func TestFailedPipeReplacesNoValue(t *testing.T) {
 		if (Secret{}).Set(t.Context(), "password", strings.NewReader(input)) == nil {
 			t.Errorf("%q is accepted", input)
 		}
+	}
+}
+
+func TestAnEndlessValueIsRefusedBeforeItIsSent(t *testing.T) {
+	if err := (Secret{}).Set(t.Context(), "password", rand.Reader); !strings.Contains(fmt.Sprint(err), "limit of 8 MiB") {
+		t.Errorf("got %v, want the limit", err)
 	}
 }
