@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime/pprof"
 	"slices"
 	"strings"
@@ -30,7 +31,7 @@ func (p part) is(name string) bool { return p.name == name || strings.HasPrefix(
 
 func parts(objects []int, o versus.Options) []part {
 	return []part{
-		{"peers", "one machine beside Docker Swarm and Nomad (root)", func(ctx context.Context) ([]report.Row, error) {
+		{"peers", "one machine beside Kubernetes, Docker Swarm and Nomad (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Peers(ctx, o)
 		}},
 		{"machines", "labs of 3, 20 and 40 machines (root)", func(ctx context.Context) ([]report.Row, error) {
@@ -100,14 +101,24 @@ func main() {
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
 	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, for the parts peers, machines, growth, pending and outages")
-	flag.BoolVar(&o.OnlySwarm, "only-swarm", false, "the part peers compares only the default settings with Swarm")
+	flag.StringVar(&o.Beside, "beside", versus.Rivals, "the `RIVALS` in the part peers; those that are not installed are left out")
 	flag.Parse()
+	exit(findRivals())
 	if *profile != "" {
 		exit(os.Setenv(profileEnv, *profile+".peer"))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE) // child processes end too
 	defer stop()
 	exit(profiled(*profile, func() error { return run(ctx, *sizes, o, flag.Args()) }))
+}
+
+// findRivals appends the programs that `scripts/packages bench` gets from conda-forge to the PATH.
+func findRivals() error {
+	dir, err := filepath.Abs("bin/rivals/bin")
+	if err != nil {
+		return err
+	}
+	return os.Setenv("PATH", os.Getenv("PATH")+string(filepath.ListSeparator)+dir)
 }
 
 // profileEnv is the environment variable that names a child process's profile.

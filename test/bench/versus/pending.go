@@ -86,7 +86,7 @@ func (t pendingExperiment) run(ctx context.Context, archive string) (err error) 
 		return err
 	}
 
-	if err := t.lab.put(ctx, "web", small, "web"); err != nil {
+	if err := t.lab.deploy(ctx, "web", fmt.Sprint("replicas: ", small), "web"); err != nil {
 		return err
 	}
 	if err := t.lab.first().run(ctx, "wait", "deployment/web"); err != nil {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,16 +33,6 @@ func read(format string, args ...any) string {
 
 // parent returns the ID of a process's parent.
 func parent(pid int) int { return int(number(read("/proc/%d/status", pid), "PPid:", 1)) }
-
-// applications counts the application's processes that have an argument, or all of them for "".
-func applications(argument string) (n int) {
-	for _, args := range processes() {
-		if args[0] == application && slices.Contains(args, argument) { // each command line ends with ""
-			n++
-		}
-	}
-	return n
-}
 
 // number returns a column of the line that begins with a word, or 0. The word is column 0.
 func number(text, word string, column int) float64 {

@@ -17,12 +17,6 @@ import (
 	"starling.dev/starling/sim/lab"
 )
 
-// machineNamespace is the network namespace of the lab's machine.
-const machineNamespace = "/run/netns/starling-lab." + labName + ".1"
-
-// onMachine runs a program in it.
-var onMachine = command{"nsenter", "--net=" + machineNamespace}
-
 // secureHost is the host for TLS. Requests without TLS name an address.
 const secureHost = "secure.test"
 
@@ -167,8 +161,7 @@ func (f *frontDoor) start(ctx context.Context) error {
 // applySites starts the pod and its sites, and returns the pod's address and port.
 func (f *frontDoor) applySites(ctx context.Context, l *lab.Lab) (string, error) {
 	certificate, key := filepath.Join(f.dir, "certificate.pem"), filepath.Join(f.dir, "key.pem")
-	err := command{"openssl"}.run(ctx, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-		"-subj", "/CN="+secureHost, "-addext", "subjectAltName=DNS:"+secureHost, "-out", certificate, "-keyout", key)
+	err := certify(ctx, f.dir, "DNS:"+secureHost)
 
 	peer := f.machine.first()
 	if err == nil {

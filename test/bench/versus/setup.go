@@ -28,15 +28,12 @@ type Options struct {
 	Turn time.Duration
 	// Before is the path of another build of the program, which is measured too. Optional.
 	Before string
-	// OnlySwarm makes [Peers] leave out Nomad, and the machine with alerts, shipping and scrapes.
-	OnlySwarm bool
+	// Beside names the rivals of [Peers], with commas between them.
+	Beside string
 }
 
-const (
-	image = "localhost/hello:1"
-	// application is the program of that image.
-	application = "/bin/hello"
-)
+// image holds the program examples/hello.
+const image = "localhost/hello:1"
 
 // workshop is a temporary directory with the program and the archive of the image.
 type workshop struct{ dir, peer, archive string }
@@ -49,20 +46,31 @@ func newWorkshop(ctx context.Context) (w workshop, err error) {
 	if err != nil {
 		return w, err
 	}
-	w.peer, w.archive = filepath.Join(w.dir, "peer"), filepath.Join(w.dir, "hello.tar")
+	w.peer = filepath.Join(w.dir, "peer")
 
-	hello := filepath.Join(w.dir, "hello")
 	_, err = run(ctx, "", "make", "--silent", "build", "PROGRAM="+w.peer)
 	if err == nil {
-		err = testimage.Compile(ctx, ".", "./examples/hello", hello)
-	}
-	if err == nil {
-		_, err = run(ctx, "", w.peer, "demo-image", hello, "--out", w.archive, "--ref", image)
+		w.archive, err = w.build(ctx, "./examples/hello", image)
 	}
 	if err != nil {
 		w.remove()
 	}
 	return w, err
+}
+
+// build compiles a package into the directory, and returns the archive of an image with that program.
+func (w workshop) build(ctx context.Context, pkg, ref string) (string, error) {
+	program := filepath.Join(w.dir, filepath.Base(pkg))
+	if err := testimage.Compile(ctx, ".", pkg, program); err != nil {
+		return "", err
+	}
+	return w.pack(ctx, program, ref)
+}
+
+// pack returns the archive of an image with a static program.
+func (w workshop) pack(ctx context.Context, program, ref string) (string, error) {
+	archive := program + ".tar"
+	return archive, command{w.peer}.run(ctx, "demo-image", program, "--out", archive, "--ref", ref)
 }
 
 func (w workshop) remove() { _ = os.RemoveAll(w.dir) } // the system cleans its temporary directory
@@ -77,6 +85,12 @@ func run(ctx context.Context, input string, words ...string) (string, error) {
 		return "", fmt.Errorf("%s: %w: %s", strings.Join(words, " "), err, bytes.TrimSpace(complaints.Bytes()))
 	}
 	return string(out), nil
+}
+
+// certify writes key.pem and a self-signed certificate.pem into a directory. name is like DNS:example.test.
+func certify(ctx context.Context, dir, name string) error {
+	return command{"openssl"}.run(ctx, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+		"-subj", "/CN="+labName, "-addext", "subjectAltName="+name, "-out", dir+"/certificate.pem", "-keyout", dir+"/key.pem")
 }
 
 func installed(program string) bool {

@@ -107,7 +107,7 @@ func churn(ctx context.Context, s starling, n int) error {
 		err = s.first().with("delete").run(ctx, oldest...)
 	}
 	if err == nil && n%10 == 0 {
-		err = s.put(ctx, "web", steadyMachines, fmt.Sprint("v", n))
+		err = s.deploy(ctx, "web", fmt.Sprint("replicas: ", steadyMachines), fmt.Sprint("v", n))
 	}
 	return err
 }

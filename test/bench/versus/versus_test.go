@@ -8,30 +8,47 @@ import (
 	"starling.dev/starling/test/bench/report"
 )
 
-func TestRowsCompareMediansWithSwarm(t *testing.T) {
+func TestRowsCompareMediansWithEachRival(t *testing.T) {
 	rows := rowsOf([]contender{
-		{name: "Starling", samples: samples{memoryEmpty: {90, 10, 60}}},
-		{name: "Swarm", samples: samples{memoryEmpty: {110, 130}}},
+		{name: starlingName, samples: samples{memoryFull: {90, 10, 60}, rollSpread: {2}}},
+		{name: kubernetesName, samples: samples{memoryFull: {600}}},
+		{name: swarmName, samples: samples{memoryFull: {110, 130}}},
 	})
-	want := report.Row{What: memoryEmpty, Target: "<= 0.85 x Swarm", Measured: "Starling 60 MB; Swarm 120 MB", Ratio: "0.50"}
-	if !slices.Contains(rows, want) {
-		t.Errorf("got %+v, want %+v among them", rows, want)
-	}
 
-	if alone := rowsOf([]contender{{name: "Starling", samples: samples{memoryEmpty: {60}}}}); alone[0].Ratio != "" {
-		t.Errorf("without Swarm: %+v", alone[0])
+	const measured = "Starling 60 MB; Kubernetes 600 MB; Swarm 120 MB"
+	for _, want := range []report.Row{
+		{What: memoryFull, Target: "<= 0.19 x Kubernetes", Measured: measured, Ratio: "0.10"},
+		{What: memoryFull, Target: "<= 0.65 x Swarm", Measured: measured, Ratio: "0.50"},
+		{What: rollSpread, Measured: "Starling 2.00 s"},
+	} {
+		if !slices.Contains(rows, want) {
+			t.Errorf("got %+v, want %+v among them", rows, want)
+		}
 	}
 }
 
 func TestOneFailedRequestInAnyRoundIsReported(t *testing.T) {
-	rows := rowsOf([]contender{{name: "Starling", samples: samples{rollSent: {10, 10, 10}, rollFailed: {0, 1, 0}}}})
-	if want := (report.Row{What: rollFailed, Target: "none", Measured: "1 of 30, in all rounds"}); !slices.Contains(rows, want) {
+	rows := rowsOf([]contender{{name: starlingName, samples: samples{rollTen + sent: {10, 10, 10}, rollTen + failed: {0, 1, 0}}}})
+	if want := (report.Row{What: rollTen + failed, Target: "none", Measured: "Starling 1 of 30"}); !slices.Contains(rows, want) {
 		t.Errorf("got %+v, want %+v among them", rows, want)
 	}
 }
 
+func TestRivalsAreChosenByName(t *testing.T) {
+	t.Setenv("PATH", "")
+	for beside, want := range map[string]int{"": 1, "Kubernetes": 1, Rivals: 2} {
+		if all, err := contenders(workshop{}, Options{Beside: beside}); len(all) != want || err != nil {
+			t.Errorf("beside %q, with nothing installed: got %d contenders and %v, want %d", beside, len(all), err, want)
+		}
+	}
+
+	if _, err := contenders(workshop{}, Options{Beside: "swarm,k8s"}); err == nil {
+		t.Error("an unknown rival is accepted")
+	}
+}
+
 func TestAllOnIsComparedWithTheBuildBeforeOrElseWithTheDefaults(t *testing.T) {
-	all := []contender{{name: "Starling", samples: samples{memoryEmpty: {100}}}, {name: allOn, samples: samples{memoryEmpty: {105}}}}
+	all := []contender{{name: "Starling", samples: samples{memoryEmpty: {100}}}, {name: allOnName, samples: samples{memoryEmpty: {105}}}}
 	if got := allOnRows(all)[0]; got.Ratio != "1.05" || got.Measured != "105 MB; Starling 100 MB" {
 		t.Errorf("without an earlier build: %+v", got)
 	}

@@ -3,10 +3,9 @@ package versus
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,72 +13,81 @@ import (
 )
 
 const (
-	visitEvery   = 50 * time.Millisecond
+	visitEvery   = 5 * time.Millisecond
 	visitTimeout = 5 * time.Second
 )
 
-// visited is a system whose services the benchmark can reach.
-type visited interface {
-	// visit sends requests to a service, each on a new connection, until stop is called.
-	visit(ctx context.Context, name string) (stop func() (sent, failed int), err error)
+// endpoint is the address of a service, with a namespace that reaches it.
+type endpoint struct {
+	from namespace
+	ip   string
 }
 
-var serviceAddress = regexp.MustCompile(`address": *"([0-9a-f:]+)"`)
+// replica is one process of the application, as its answers describe it.
+type replica struct {
+	revision string
+	opened   int64 // when its port opened, in nanoseconds since 1970
+}
 
-func (s starling) visit(ctx context.Context, name string) (stop func() (sent, failed int), err error) {
-	object, err := run(ctx, "", s.first().with("get", "deployment/"+name, "-o", "json")...)
-	if err != nil {
-		return nil, err
-	}
-	found := serviceAddress.FindStringSubmatch(object)
-	if found == nil {
-		return nil, fmt.Errorf("deployment %s has no address", name)
-	}
+// visit is a request that has ended.
+type visit struct {
+	ended time.Time
+	by    replica
+	err   error
+}
 
-	url := "http://" + net.JoinHostPort(found[1], "8080")
-	client := &http.Client{Transport: &http.Transport{DialContext: dialOnMachine, DisableKeepAlives: true}, Timeout: visitTimeout}
-	if err := until(ctx, name+" answers", func() bool { return succeeds(ctx, client, url) }); err != nil {
-		return nil, err
-	}
+// visitors sends requests at a fixed rate, whatever became of the earlier ones. Each has a new connection.
+type visitors struct {
+	cancel  func()
+	running sync.WaitGroup
 
-	var sent, failed int
-	var visitor sync.WaitGroup
-	visiting, cancel := context.WithCancel(ctx)
-	visitor.Go(func() {
-		for syncs.After(visiting, visitEvery) {
-			sent++
-			if !succeeds(ctx, client, url) {
-				failed++
-			}
+	mu     sync.Mutex
+	visits []visit // in the order of their ends
+}
+
+func startVisitors(ctx context.Context, to endpoint) *visitors {
+	sending, cancel := context.WithCancel(ctx)
+	v := &visitors{cancel: cancel}
+	transport := &http.Transport{DialContext: to.from.dial, DisableKeepAlives: true}
+	url := "http://" + net.JoinHostPort(to.ip, "8080")
+
+	v.running.Go(func() {
+		ticks := time.Tick(visitEvery)
+		for syncs.Await(sending, ticks) {
+			v.running.Go(func() { v.record(ask(ctx, transport, url)) })
 		}
 	})
-	return func() (int, int) {
-		cancel()
-		visitor.Wait()
-		return sent, failed
-	}, nil
+	return v
 }
 
-// succeeds reports whether a GET gets a complete answer with status 200.
-func succeeds(ctx context.Context, client *http.Client, url string) bool {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	answer, err := client.Do(request)
-	if err != nil {
-		return false
-	}
-	defer answer.Body.Close()
+func ask(ctx context.Context, transport http.RoundTripper, url string) (by replica, err error) {
+	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
+	defer cancel()
 
-	_, err = io.Copy(io.Discard, answer.Body)
-	return err == nil && answer.StatusCode == http.StatusOK
+	body, err := get(ctx, transport, url)
+	if err == nil {
+		_, err = fmt.Sscan(body, &by.revision, &by.opened)
+	}
+	return by, err
 }
 
-func dialOnMachine(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	err = withinMachine(func() (err error) {
-		conn, err = new(net.Dialer).DialContext(ctx, network, address)
-		return err
-	})
-	return conn, err
+func (v *visitors) record(by replica, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.visits = append(v.visits, visit{time.Now(), by, err})
+}
+
+// since returns the visits that have ended since a time.
+func (v *visitors) since(t time.Time) []visit {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	first, _ := slices.BinarySearchFunc(v.visits, t, func(v visit, t time.Time) int { return v.ended.Compare(t) })
+	return slices.Clone(v.visits[first:])
+}
+
+// stop waits for the open requests.
+func (v *visitors) stop() {
+	v.cancel()
+	v.running.Wait()
 }

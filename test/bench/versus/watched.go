@@ -9,11 +9,9 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"starling.dev/starling/internal/syncs"
-	"starling.dev/starling/netstack/linux"
 )
 
 const (
@@ -57,7 +55,7 @@ func (w *watched) start(ctx context.Context, archive string) error {
 	}
 
 	var listener net.Listener
-	err := withinMachine(func() (err error) {
+	err := machineNamespace.within(func() (err error) {
 		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", receiverAddress)
 		return err
 	})
@@ -87,11 +85,11 @@ func (w *watched) receive(_ http.ResponseWriter, r *http.Request) {
 
 // scrape keeps its connection open and accepts compression, as Prometheus does.
 func (w *watched) scrape(ctx context.Context) {
-	client := &http.Client{Transport: &http.Transport{DialContext: dialOnMachine}}
-	defer client.CloseIdleConnections()
+	transport := &http.Transport{DialContext: machineNamespace.dial}
+	defer transport.CloseIdleConnections()
 
 	for syncs.After(ctx, scrapeEvery) {
-		if succeeds(ctx, client, "http://"+metricsAddress+"/metrics") {
+		if _, err := get(ctx, transport, "http://"+metricsAddress+"/metrics"); err == nil {
 			w.scrapes.Add(1)
 		}
 	}
@@ -104,13 +102,4 @@ func (w *watched) stop(ctx context.Context) (err error) {
 		err = fmt.Errorf("not everything was on: %d heartbeats, %d shipments of logs, %d scrapes", beats, shipments, scrapes)
 	}
 	return errors.Join(err, w.starling.stop(ctx))
-}
-
-// withinMachine runs f in the network namespace of the lab's machine.
-func withinMachine(f func() error) error {
-	fd, err := linux.OpenNamespace(machineNamespace)
-	if err != nil {
-		return err
-	}
-	return errors.Join(linux.Within(fd, f), syscall.Close(fd))
 }
