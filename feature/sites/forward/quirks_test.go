@@ -18,8 +18,7 @@ func TestLoginOfAConnectionIsNotShared(t *testing.T) {
 		if next, err := pod.in.ReadString('\n'); err != io.EOF {
 			t.Errorf("after %q, the connection carries %q, %v", login, next, err)
 		}
-		pod.Close()
-		backend.Close()
+		backend.accept().request() // on a new connection
 	}
 }
 
