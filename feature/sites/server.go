@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/feature/sites/forward"
 	"starling.dev/starling/internal/netutil"
 	"starling.dev/starling/internal/syncs"
 )
@@ -269,7 +270,7 @@ func (s *Server) serve(ctx context.Context) error {
 
 // accept wraps a port. A connection has its place before its PROXY header is read, so the limits bound slow senders too.
 func (s *Server) accept(port net.Listener) net.Listener {
-	return proxiedListener{s.conns.Listen(translatedListener{port}), &s.handler.table}
+	return proxiedListener{s.conns.Listen(translatedListener{forward.Listener{Listener: port}}), &s.handler.table}
 }
 
 func (s *Server) newHTTPServer() *http.Server {

@@ -77,15 +77,16 @@ func (b Backend) dial(ctx context.Context) (*net.TCPConn, net.Conn, error) {
 	if b.HTTP2 {
 		limitUnacknowledged(tcp)
 	}
+	plain := newSocket(tcp)
 	if !b.TLS.On {
-		return tcp, tcp, nil
+		return tcp, plain, nil
 	}
 
 	protocol := "http/1.1"
 	if b.HTTP2 {
 		protocol = "h2"
 	}
-	secure := tls.Client(tcp, b.TLS.config(protocol))
+	secure := tls.Client(plain, b.TLS.config(protocol))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		tcp.Close()
 		return nil, nil, errors.Join(ErrHandshake, err)

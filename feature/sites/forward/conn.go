@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -14,7 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var errLongHeader = errors.New("the header of the response is too long")
+var (
+	errLongHeader = errors.New("the header of the response is too long")
+	errNotSilent  = errors.New("the backend has closed an idle connection, or has written to it")
+)
 
 // conn is a connection to a backend for HTTP/1.1. One exchange at a time uses it.
 type conn struct {
@@ -32,6 +36,11 @@ type conn struct {
 	allowed int64
 	// beforeWait is called before each read that may block. It may be nil.
 	beforeWait func()
+
+	// flushIfSilent keeps its state here, so that it allocates nothing. flushOnce is flushStep.
+	flushOnce func(fd uintptr) bool
+	flushed   bool
+	flushErr  error
 }
 
 func dialConn(ctx context.Context, b Backend) (*conn, error) {
@@ -47,6 +56,7 @@ func dialConn(ctx context.Context, b Backend) (*conn, error) {
 
 	c := &conn{raw: raw, stream: stream, out: bufio.NewWriter(stream), allowed: math.MaxInt64}
 	c.close = func() { drop(tcp, raw) }
+	c.flushOnce = c.flushStep
 	c.in = bufio.NewReader(c)
 	return c, nil
 }
@@ -99,25 +109,55 @@ func (c *conn) Read(p []byte) (int, error) {
 }
 
 // silent reports whether an idle connection is open, and has nothing to read. The next client would take such bytes for its response.
-func (c *conn) silent() bool {
-	if secure, ok := c.stream.(*tls.Conn); ok && !drained(secure) {
-		return false
+func (c *conn) silent() (silent bool) {
+	return c.drained() && c.raw.Control(func(fd uintptr) { silent = isEmpty(fd) }) == nil && silent
+}
+
+// flushIfSilent sends the buffered request if the connection is silent, and waits until there is something to read.
+//
+// A plain read would first find nothing, and only then wait. Here the check for silence stands in for that read. It must run within the
+// wait, since the runtime reports only what arrives after the wait has begun.
+func (c *conn) flushIfSilent() error {
+	if !c.drained() {
+		return errNotSilent
 	}
 
-	var readErr error
-	err := c.raw.Control(func(fd uintptr) {
-		var one [1]byte
-		_, readErr = syscall.Read(int(fd), one[:])
-	})
-	return err == nil && errors.Is(readErr, syscall.EAGAIN)
+	c.flushed, c.flushErr = false, nil
+	err := c.raw.Read(c.flushOnce)
+	return cmp.Or(c.flushErr, err)
+}
+
+// flushStep is called before the wait of flushIfSilent, and after it.
+func (c *conn) flushStep(fd uintptr) (done bool) {
+	if c.flushed {
+		return true
+	}
+
+	c.flushed, c.flushErr = true, errNotSilent
+	if isEmpty(fd) {
+		c.flushErr = c.out.Flush()
+	}
+	return c.flushErr != nil
+}
+
+// isEmpty reports whether a socket is open, and has nothing to read. If it has, a byte is lost.
+func isEmpty(fd uintptr) bool {
+	var one [1]byte
+	_, err := syscall.Read(int(fd), one[:])
+	return err == syscall.EAGAIN
 }
 
 // drained reports whether TLS holds no whole record that it has read ahead. It reads nothing from the socket.
-func drained(c *tls.Conn) bool {
+func (c *conn) drained() bool {
+	secure, ok := c.stream.(*tls.Conn)
+	if !ok {
+		return true
+	}
+
 	var one [1]byte
-	_ = c.SetReadDeadline(time.Unix(1, 0)) // if it is closed, the read fails in another way
-	n, err := c.Read(one[:])
-	_ = c.SetReadDeadline(time.Time{})
+	_ = secure.SetReadDeadline(time.Unix(1, 0)) // if it is closed, the read fails in another way
+	n, err := secure.Read(one[:])
+	_ = secure.SetReadDeadline(time.Time{})
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded)
 }
 

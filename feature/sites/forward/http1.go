@@ -100,6 +100,9 @@ func (s *stream1) write(e *exchange) error {
 		e.r.Host = s.pool.backend.Address.String()
 	}
 	writeHead(out, e.r, chunked)
+	if reused := !s.conn.idleSince.IsZero(); reused && Repeatable(e.r) {
+		return s.conn.flushIfSilent()
+	}
 	if e.upload == nil {
 		return out.Flush()
 	}

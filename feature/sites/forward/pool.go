@@ -75,7 +75,8 @@ type pool struct {
 	closedEarly time.Time
 }
 
-// take returns an idle connection that seems open, or nil.
+// take returns an idle connection, or nil. For a request that can't be repeated, it is silent. Any other request checks that when it is
+// sent; see [conn.flushIfSilent].
 func (p *pool) take(repeatable bool) *conn {
 	for {
 		c, closedEarly := p.pop()
@@ -88,7 +89,7 @@ func (p *pool) take(repeatable bool) *conn {
 			c.close() // the new connection takes its place
 			return nil
 		}
-		if c.silent() {
+		if repeatable || c.silent() {
 			return c
 		}
 		p.lost(c)
