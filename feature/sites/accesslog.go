@@ -24,12 +24,18 @@ type logged struct {
 func newLogged(w http.ResponseWriter, r *http.Request, host string, o origin) *logged {
 	// A query often holds a token, and everyone who may read logs would see it.
 	path, _, _ := strings.Cut(r.RequestURI, "?")
-	entry := traffic.Access{At: time.Now(), Client: o.client, Method: clip(r.Method), Host: clip(host), Path: clip(path)}
+	method, host, path := clip(r.Method), clip(host), clip(path)
+
+	// The log keeps a copy, and not a long request in memory. One allocation holds all three texts.
+	texts := strings.Join([]string{method, host, path}, "")
+	method, texts = texts[:len(method)], texts[len(method):]
+	host, path = texts[:len(host)], texts[len(host):]
+
+	entry := traffic.Access{At: time.Now(), Client: o.client, Method: method, Host: host, Path: path}
 	return &logged{ResponseWriter: w, entry: entry}
 }
 
-// clip returns the beginning of a text. It is a copy, so that the log does not keep a long request in memory.
-func clip(text string) string { return strings.Clone(text[:min(len(text), maxLogged)]) }
+func clip(text string) string { return text[:min(len(text), maxLogged)] }
 
 // end returns the entry of a response that has ended.
 func (l *logged) end() traffic.Access {

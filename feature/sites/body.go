@@ -19,7 +19,7 @@ type body struct {
 
 	// conn is the client's connection of HTTP/1, or nil. The server notices its end only after the whole body has been read.
 	conn    net.Conn
-	cancel  context.CancelFunc // of the request
+	cancel  context.CancelCauseFunc // of the request
 	wasHeld atomic.Bool
 }
 
@@ -48,7 +48,7 @@ func (b *body) cancelIfAbandoned() bool {
 		return false
 	}
 
-	b.cancel()
+	b.cancel(nil)
 	return true
 }
 

@@ -2,7 +2,6 @@ package sites
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -134,7 +133,7 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	setForwarded(r, from)
 	v := visit{site: s.Key, route: &route, client: from.client, caller: from.caller, errorPage: s.ErrorPage}
 
-	ctx, cancel := context.WithCancelCause(r.Context())
+	r, cancel := cancelable(r)
 	defer cancel(nil)
 	v.visitor = &visitor{site: s.Key, client: v.client, cancel: cancel}
 	if m := h.visitors.enter(v.visitor, s.Maintenance); m != nil {
@@ -143,7 +142,6 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	}
 	defer h.visitors.leave(v.visitor)
 
-	r = r.WithContext(ctx)
 	w.hijacked = func(conn net.Conn) { h.visitors.stream(v.visitor, conn) }
 	if route.Options == nil {
 		h.serve(w, r, v)

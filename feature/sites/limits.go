@@ -30,18 +30,19 @@ const (
 // limit gives each request a place in a lobby while it is served.
 func limit(places *netutil.Lobby, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
+		r, cancel := cancelable(r)
+		defer cancel(nil)
+		ctx := r.Context()
+
 		out := &answer{ResponseWriter: w}
 		place := places.Enter(netutil.AddressOf(r.RemoteAddr), func() {
-			cancel()
+			cancel(nil)
 			go out.abort()
 		})
 		place.SetVisitor(proxyHeaderOf(connOf(ctx)).visitor)
 		out.place = place
 		defer out.end()
 
-		r = r.WithContext(ctx)
 		if r.ContentLength != 0 {
 			b := &body{ReadCloser: r.Body, place: place, cancel: cancel}
 			if r.ProtoMajor == 1 {
@@ -63,6 +64,19 @@ func limit(places *netutil.Lobby, h http.Handler) http.Handler {
 			_ = http.NewResponseController(w).Flush()
 		}
 	})
+}
+
+type cancelKey struct{}
+
+// cancelable returns a request with the function that cancels it. All callers for one request share a context, since each further one
+// takes six allocations.
+func cancelable(r *http.Request) (*http.Request, context.CancelCauseFunc) {
+	if cancel, ok := r.Context().Value(cancelKey{}).(context.CancelCauseFunc); ok {
+		return r, cancel
+	}
+
+	ctx, cancel := context.WithCancelCause(r.Context())
+	return r.WithContext(context.WithValue(ctx, cancelKey{}, cancel)), cancel
 }
 
 // answer is the response to a client. It records activity in the lobby.

@@ -23,14 +23,14 @@ import (
 
 // world is a server for sites. The pods are servers in the test.
 type world struct {
-	t           *testing.T
+	t           testing.TB
 	http, https netip.AddrPort
 	pods        map[string][]netip.AddrPort // by service
 	server      *Server
 }
 
 // freePort returns a port at a random loopback address. At 127.0.0.1, any connection could take it before it is used.
-func freePort(t *testing.T) netip.AddrPort {
+func freePort(t testing.TB) netip.AddrPort {
 	t.Helper()
 	l, err := net.Listen("tcp4", fmt.Sprintf("127.1.%d.%d:0", rand.IntN(256), 1+rand.IntN(254)))
 	if err != nil {
@@ -40,7 +40,7 @@ func freePort(t *testing.T) netip.AddrPort {
 	return l.Addr().(*net.TCPAddr).AddrPort()
 }
 
-func newWorld(t *testing.T, edit func(*Config)) *world {
+func newWorld(t testing.TB, edit func(*Config)) *world {
 	w := &world{t: t, http: freePort(t), https: freePort(t), pods: map[string][]netip.AddrPort{}}
 	cfg := Config{
 		HTTP: w.http, HTTPS: w.https, Socket: filepath.Join(t.TempDir(), "s"), Log: slog.New(slog.DiscardHandler),
