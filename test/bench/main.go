@@ -52,6 +52,7 @@ func parts(objects []int, o versus.Options) []part {
 		{"sites", "a site beside Caddy, Traefik, nginx and HAProxy (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Sites(ctx, o)
 		}},
+		{"sites/request", "the allocations of a site for one request", goBench("./feature/sites", "Request", "10000x")},
 		{"log/writes", "durable writes beside etcd", logbench.Writes},
 		{"log/reads", "reads through the API beside etcd", logbench.Reads},
 		{"log/bytes", "bytes of a change", logbench.Bytes},

@@ -66,6 +66,17 @@ func cpuTime(pids ...int) (sum time.Duration) {
 	return sum
 }
 
+// counter returns the sum of a line, such as "syscr:", in a file of each thread that processes have now.
+func counter(file, line string, pids ...int) (sum float64) {
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/%s", pid, file))
+		for _, path := range threads {
+			sum += number(read("%s", path), line, 1)
+		}
+	}
+	return sum
+}
+
 // busySeconds returns the processor time of the whole computer since its start.
 func busySeconds() (sum float64) {
 	const ticksPerSecond = 100

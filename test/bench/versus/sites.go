@@ -22,9 +22,12 @@ const (
 
 // The figures of a proxy. Their names begin with that of the load.
 const (
-	rate       = ", requests/s"
-	p99        = ", p99 in ms"
-	requestCPU = ", processor us/request"
+	rate            = ", requests/s"
+	p99             = ", p99 in ms"
+	requestCPU      = ", processor us/request"
+	requestReads    = ", reads/request"
+	requestWrites   = ", writes/request"
+	requestSwitches = ", context switches/request"
 )
 
 // warmUp is how long each proxy gets a load before the rounds, in which it opens its connections and grows its heap.
@@ -77,19 +80,46 @@ func takeTurns(ctx context.Context, f frontDoor, rounds int, turn time.Duration)
 	return found, nil
 }
 
+// cost is something that a proxy spends on each request.
+type cost struct {
+	name, unit string
+	// total returns how much of it some processes have spent so far.
+	total func(pids ...int) float64
+	// inGo says that it is known only for the proxies in Go. The others use recv and send, which the kernel does not count.
+	inGo bool
+}
+
+var costs = []cost{
+	{requestCPU, "%.0f", func(pids ...int) float64 { return float64(cpuTime(pids...).Microseconds()) }, false},
+	{requestReads, "%.2f", func(pids ...int) float64 { return counter("io", "syscr:", pids...) }, true},
+	{requestWrites, "%.2f", func(pids ...int) float64 { return counter("io", "syscw:", pids...) }, true},
+	{requestSwitches, "%.3f", contextSwitches, false},
+}
+
+func contextSwitches(pids ...int) float64 {
+	return counter("status", "voluntary_ctxt_switches:", pids...) + counter("status", "nonvoluntary_ctxt_switches:", pids...)
+}
+
 func measureProxy(ctx context.Context, p proxy, l load, j job, into samples) error {
 	pids := p.processes()
-	before := cpuTime(pids...)
+	var before []float64
+	for _, c := range costs {
+		before = append(before, c.total(pids...))
+	}
+
 	got, err := l.run(ctx, j)
 	if err != nil {
 		return err
 	}
-	each := float64((cpuTime(pids...) - before).Microseconds()) / got.requests
 
+	for i, c := range costs {
+		if !c.inGo || (p.name != nginx && p.name != haproxy) {
+			into.add(l.name+c.name, (c.total(pids...)-before[i])/got.requests)
+		}
+	}
 	into.add(l.name+rate, got.rate)
 	into.add(l.name+p99, 1000*got.p99.Seconds())
-	into.add(l.name+requestCPU, each)
-	progress("%s, %s, %s: %.0f requests/s, p99 %s, %.0f us each", p.name, l.name, j.lasting, got.rate, got.p99, each)
+	progress("%s, %s, %s: %.0f requests/s, p99 %s", p.name, l.name, j.lasting, got.rate, got.p99)
 	return nil
 }
 
@@ -105,7 +135,12 @@ var siteTargets = []struct {
 
 func siteRows(found map[string]samples) (rows []report.Row) {
 	for _, l := range loads {
-		for _, f := range []figure{{l.name + rate, "%.0f", ""}, {l.name + p99, "%.1f", ""}, {l.name + requestCPU, "%.0f", ""}} {
+		figures := []figure{{l.name + rate, "%.0f", ""}, {l.name + p99, "%.1f", ""}}
+		for _, c := range costs {
+			figures = append(figures, figure{l.name + c.name, c.unit, ""})
+		}
+
+		for _, f := range figures {
 			var measured []string
 			for _, name := range []string{site, caddy, traefik, nginx, haproxy} {
 				if values := found[name][f.name]; values != nil {

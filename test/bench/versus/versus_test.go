@@ -77,4 +77,7 @@ func TestTheKernelsFiguresAreFound(t *testing.T) {
 	if processes()[self][0] != os.Args[0] || megabytes(self) <= 0 || cpuTime(self) <= 0 || busySeconds() <= 0 {
 		t.Errorf("%v: %v MB, %v; the computer: %v s", processes()[self], megabytes(self), cpuTime(self), busySeconds())
 	}
+	if reads := counter("io", "syscr:", self); reads <= 0 || contextSwitches(self) <= 0 {
+		t.Errorf("%v reads, %v context switches", reads, contextSwitches(self))
+	}
 }
