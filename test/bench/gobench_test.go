@@ -5,6 +5,7 @@ import (
 
 	"starling.dev/starling/test/bench/report"
 	"starling.dev/starling/test/bench/versus"
+	"starling.dev/starling/test/bench/wide"
 )
 
 func TestParseReadsEveryFigure(t *testing.T) {
@@ -17,7 +18,7 @@ func TestParseReadsEveryFigure(t *testing.T) {
 }
 
 func TestAnUnknownPartIsRefused(t *testing.T) {
-	if err := run(t.Context(), "0", versus.Options{}, []string{"nonsense"}); err == nil {
+	if err := run(t.Context(), "0", versus.Options{}, wide.Options{}, []string{"nonsense"}); err == nil {
 		t.Error("an unknown part was accepted")
 	}
 }

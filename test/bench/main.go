@@ -18,6 +18,7 @@ import (
 	"starling.dev/starling/test/bench/outages"
 	"starling.dev/starling/test/bench/report"
 	"starling.dev/starling/test/bench/versus"
+	"starling.dev/starling/test/bench/wide"
 )
 
 // part is a named group of measurements.
@@ -29,7 +30,7 @@ type part struct {
 // is reports whether the part has this name, or belongs to the group of this name.
 func (p part) is(name string) bool { return p.name == name || strings.HasPrefix(p.name, name+"/") }
 
-func parts(objects []int, o versus.Options) []part {
+func parts(objects []int, o versus.Options, w wide.Options) []part {
 	return []part{
 		{"peers", "one machine beside Kubernetes, Docker Swarm and Nomad (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Peers(ctx, o)
@@ -46,8 +47,8 @@ func parts(objects []int, o versus.Options) []part {
 		{"pending", "three machines with 10,000 pods that fit none (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Pending(ctx, o)
 		}},
-		{"growth", "everyday commands beside ten times the applications or revisions (root)", func(ctx context.Context) ([]report.Row, error) {
-			return versus.Growth(ctx, o)
+		{"wide", "every feature at a usual size and at ten times that (root)", func(ctx context.Context) ([]report.Row, error) {
+			return wide.Run(ctx, w, os.Stdout)
 		}},
 		{"sites", "a site beside Caddy, Traefik, nginx and HAProxy (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Sites(ctx, o)
@@ -97,20 +98,25 @@ func main() {
 	sizes := flag.String("objects", "0,10000,100000", "numbers of objects that memory and restart are measured with")
 	profile := flag.String("cpuprofile", "", "write a CPU profile of this process to `FILE`, and of the last peer that it starts to FILE.peer")
 	var o versus.Options
-	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, bystander, growth, pending, sites and outages/failover")
+	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, bystander, wide, pending, sites and outages/failover")
 	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long the parts peers, machines and pending measure the processor at rest")
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
-	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, for the parts peers, machines, growth, pending and outages")
+	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, for the parts peers, machines, wide, pending and outages")
 	flag.StringVar(&o.Beside, "beside", versus.Rivals, "the `RIVALS` in the part peers; those that are not installed are left out")
+	var w wide.Options
+	flag.StringVar(&w.Only, "only", "", "the part wide runs only the probes whose names match this `REGEXP`")
+	flag.StringVar(&w.Program, "program", "", "the part wide measures this build of the `PROGRAM`, instead of the tree's")
+	flag.Uint64Var(&w.Seed, "seed", 1, "determines the inputs of the part wide")
 	flag.Parse()
+	w.Rounds, w.Before = o.Rounds, o.Before
 	exit(findRivals())
 	if *profile != "" {
 		exit(os.Setenv(profileEnv, *profile+".peer"))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE) // child processes end too
 	defer stop()
-	exit(profiled(*profile, func() error { return run(ctx, *sizes, o, flag.Args()) }))
+	exit(profiled(*profile, func() error { return run(ctx, *sizes, o, w, flag.Args()) }))
 }
 
 // findRivals appends the programs that `scripts/packages bench` gets from conda-forge to the PATH.
@@ -149,12 +155,12 @@ func exit(err error) {
 	}
 }
 
-func run(ctx context.Context, sizes string, o versus.Options, names []string) error {
+func run(ctx context.Context, sizes string, o versus.Options, w wide.Options, names []string) error {
 	objects, err := logbench.Sizes(sizes)
 	if err != nil {
 		return err
 	}
-	all := append(parts(objects, o), outageParts(o)...)
+	all := append(parts(objects, o, w), outageParts(o)...)
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p part) bool { return p.is(name) }) {
 			return fmt.Errorf("there is no part %q; choose of: %s", name, list(all))
