@@ -88,8 +88,14 @@ func (f Fields) Keys(prefix string) []string {
 // Map returns the strings directly below prefix, by key.
 func (f Fields) Map(prefix string) map[string]string {
 	m := map[string]string{}
-	for _, key := range f.Keys(prefix) {
-		m[key] = f.String(Child(prefix, key))
+	if prefix != "" {
+		prefix += "."
+	}
+	for path := range f {
+		if rest, below := strings.CutPrefix(path, prefix); below {
+			key, _, _ := Cut(rest)
+			m[unescape(key)] = f.String(path[:len(prefix)+len(key)])
+		}
 	}
 	return m
 }
@@ -112,8 +118,8 @@ func (f Fields) Clone() Fields {
 }
 
 func readString(raw string) (string, error) {
-	if len(raw) >= 2 && raw[0] == '"' && plain(raw[1:len(raw)-1]) && raw[len(raw)-1] == '"' {
-		return raw[1 : len(raw)-1], nil
+	if s, ok := plainString(raw); ok {
+		return s, nil
 	}
 	var s *string
 	if err := json.Unmarshal([]byte(raw), &s); err != nil || s == nil {

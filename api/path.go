@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 )
@@ -61,7 +60,8 @@ func splitFirst(path string) (seg, rest string, more bool, err error) {
 		return "", "", false, fmt.Errorf("a segment is empty")
 	}
 	if raw[0] == '"' {
-		if err := json.Unmarshal([]byte(raw), &seg); err != nil {
+		seg, err = readString(raw)
+		if err != nil {
 			return "", "", false, fmt.Errorf("the segment %s is not a JSON string", raw)
 		}
 		return seg, rest, more, nil
@@ -100,8 +100,8 @@ func unescape(raw string) string {
 	if raw == "" || raw[0] != '"' {
 		return raw
 	}
-	var s string
-	if json.Unmarshal([]byte(raw), &s) != nil {
+	s, err := readString(raw)
+	if err != nil {
 		return raw
 	}
 	return s

@@ -91,7 +91,19 @@ func Canonical(text string) (string, error) {
 	return encodeJSON(v), nil
 }
 
+// plainString returns the content of a JSON string that has no escapes. Most values are such, and a decoder takes far longer.
+func plainString(text string) (string, bool) {
+	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' {
+		return "", false
+	}
+	content := text[1 : len(text)-1]
+	return content, plain(content)
+}
+
 func decodeJSON(text string) (any, error) {
+	if s, ok := plainString(text); ok {
+		return s, nil
+	}
 	if !utf8.ValidString(text) {
 		return nil, errors.New("the value is not valid UTF-8")
 	}

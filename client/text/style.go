@@ -41,6 +41,7 @@ const (
 // characters: they can hide or replace what it shows.
 func Visible(s string) string {
 	var b strings.Builder
+	b.Grow(len(s))
 	for i, r := range s {
 		if r < ' ' && r != '\n' && r != '\t' && !isOurs(s[i:]) || r >= 0x7f && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
 			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
