@@ -180,7 +180,7 @@ func TestBadKinds(t *testing.T) {
 func FuzzDefineKind(f *testing.F) {
 	f.Add([]byte(database), []byte("kind: Database\nname: x\nspec: {size: 1}"))
 	f.Fuzz(func(t *testing.T, kind, object []byte) {
-		c := builtin.ExtendFrom(kind)
+		c := builtin.ExtendFrom(api.ReadYAML("kind", kind))
 		specs, err := c.ParseYAML("x", object)
 		if err != nil {
 			return

@@ -40,11 +40,29 @@ func (s Spec) Locate(problems []Problem) []Problem {
 // unknown or wrong, it returns only an error, with the position and a remedy for each problem. The
 // name of the file is only used in messages.
 func (c *Catalog) ParseYAML(file string, data []byte) ([]Spec, error) {
-	docs, err := readDocuments(file, data)
-	if err != nil {
-		return nil, err
+	return c.Specs(ReadYAML(file, data))
+}
+
+// File holds the documents of a file. Reading them takes most of the time of [Catalog.ParseYAML], and needs no catalog.
+type File struct {
+	name string
+	docs []*document
+	err  error
+}
+
+// ReadYAML reads a file whose catalog is not known yet. [Catalog.Specs] reports its faults.
+func ReadYAML(name string, data []byte) File {
+	docs, err := readDocuments(name, data)
+	return File{name, docs, err}
+}
+
+// Specs is like [Catalog.ParseYAML]. It changes the documents, so it must be the last use of the file.
+func (c *Catalog) Specs(f File) ([]Spec, error) {
+	if f.err != nil {
+		return nil, f.err
 	}
-	c, err = c.extend(file, docs)
+	file, docs := f.name, f.docs
+	c, err := c.extend(file, docs)
 	if err != nil {
 		return nil, err
 	}
@@ -101,16 +119,14 @@ func invalid(file string, problems []Problem) error {
 
 // ExtendFrom returns the catalog with everything that the objects in a file add to it, for the
 // other files of the same apply. It ignores documents that can't be parsed.
-func (c *Catalog) ExtendFrom(data []byte) *Catalog {
-	docs, _ := readDocuments("", data) // ParseYAML reports both errors
-	all, _ := c.extend("", docs)
+func (c *Catalog) ExtendFrom(f File) *Catalog {
+	all, _ := c.extend(f.name, f.docs) // Specs reports it
 	return all
 }
 
 // Lacks reports whether a file uses a kind or a target that is not in the catalog.
-func (c *Catalog) Lacks(data []byte) bool {
-	docs, _ := readDocuments("", data) // ParseYAML reports it
-	for _, d := range docs {
+func (c *Catalog) Lacks(file File) bool {
+	for _, d := range file.docs {
 		if !d.found {
 			continue
 		}

@@ -142,7 +142,8 @@ func (e *editing) open(ctx context.Context) (before, after []byte, err error) {
 }
 
 func (e *editing) apply(ctx context.Context, edited []byte) error {
-	specs, err := kindsFor(ctx, e.c.Keys, []rawFile{{e.file, edited}}).ParseYAML(e.file, edited)
+	read := api.ReadYAML(e.file, edited)
+	specs, err := kindsFor(ctx, e.c.Keys, read).Specs(read)
 	if err != nil {
 		return err
 	}

@@ -184,16 +184,16 @@ func readFile(t *terminal.Terminal, file string) (f rawFile, err error) {
 
 // kindsFor returns the kinds that files use. It asks the peer only if the files use a kind that is neither
 // built in nor defined by them.
-func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Catalog {
+func kindsFor(ctx context.Context, r *command.Resolver, files ...api.File) *api.Catalog {
 	defined := func(c *api.Catalog) *api.Catalog {
 		for _, f := range files {
-			c = c.ExtendFrom(f.data)
+			c = c.ExtendFrom(f)
 		}
 		return c
 	}
 	known := defined(kinds.Catalog())
 	for _, f := range files {
-		if known.Lacks(f.data) {
+		if known.Lacks(f) {
 			if all, err := r.Catalog(ctx); err == nil {
 				return defined(all)
 			}
@@ -204,9 +204,14 @@ func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Ca
 
 // parseFiles returns the specs of some files, each with the key of its object.
 func parseFiles(ctx context.Context, to placement, files []rawFile) (specs []specFile, err error) {
-	kinds := kindsFor(ctx, to.keys, files)
-	for _, f := range files {
-		parsed, err := kinds.ParseYAML(f.shown, f.data)
+	read := make([]api.File, len(files))
+	for i, f := range files {
+		read[i] = api.ReadYAML(f.shown, f.data)
+	}
+
+	kinds := kindsFor(ctx, to.keys, read...)
+	for i, f := range files {
+		parsed, err := kinds.Specs(read[i])
 		if err != nil {
 			return nil, err
 		}

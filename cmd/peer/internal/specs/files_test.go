@@ -2,6 +2,7 @@ package specs
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -23,5 +24,23 @@ func TestARefusalOfSeveralLinesQuotesNoFile(t *testing.T) {
 	refusal.Meta().Set(apiv1.CodeHeader, api.Invalid)
 	if got := located(refusal, []specFile{{Spec: parsed[0]}}).Error(); got != text {
 		t.Errorf("the refusal became:\n%s", got)
+	}
+}
+
+func TestAFileIsReadOnce(t *testing.T) {
+	var file []byte
+	for i := range 50 {
+		file = fmt.Appendf(file, "---\n{kind: Config, name: c%d, namespace: shop, spec: {values: {a: b}}}\n", i)
+	}
+
+	once := testing.AllocsPerRun(3, func() { _, _ = kinds.Catalog().ParseYAML("x.yaml", file) })
+	got := testing.AllocsPerRun(3, func() {
+		read := api.ReadYAML("x.yaml", file)
+		if _, err := kindsFor(t.Context(), nil, read).Specs(read); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if got > 1.2*once {
+		t.Errorf("finding the kinds and parsing take %v allocations, and parsing alone %v", got, once)
 	}
 }
