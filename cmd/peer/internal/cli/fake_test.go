@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,6 +38,7 @@ type fake struct {
 	judge    func(*apiv1.JudgeRequest) (*apiv1.JudgeResponse, error)
 	history  func(*apiv1.HistoryRequest) (*apiv1.HistoryResponse, error)
 	events   func(*apiv1.EventsRequest, *connect.ServerStream[apiv1.Event]) error
+	copied   atomic.Int64        // counts the messages of Copy
 	watched  *apiv1.WatchRequest // the last watch request
 	watch    func(context.Context, *connect.ServerStream[apiv1.ObjectState]) error
 	logs     func(*apiv1.LogsRequest, *connect.ServerStream[apiv1.LogLine]) error

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,6 +55,21 @@ func (f *fake) Copy(_ context.Context, s *connect.BidiStream[apiv1.CopyData, api
 		if _, err := s.Receive(); err != nil {
 			return nil
 		}
+		f.copied.Add(1)
+	}
+}
+
+func TestSmallFilesShareAMessage(t *testing.T) {
+	dir, peer := t.TempDir(), talkative()
+	for i := range 100 {
+		if err := os.WriteFile(filepath.Join(dir, strconv.Itoa(i)), []byte("small"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	execute(t, peer.serve(t), typed{args: []string{"cp", dir, "pod/web:/"}}).wantOut(t)
+	if got := peer.copied.Load(); got != 2 {
+		t.Errorf("100 small files take %d messages, want the request and one more", got)
 	}
 }
 

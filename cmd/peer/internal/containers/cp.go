@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/feature/containers/tree"
@@ -69,32 +68,9 @@ func cutObject(arg string) (object, path string, ok bool) {
 
 // copyOut unpacks the archive that the container's machine sends.
 func copyOut(ctx context.Context, c *command.Parts, start *apiv1.CopyStart, to string) error {
-	p := c.Conn.Peer()
-	if to == terminal.StdinName {
-		return receiveCopy(ctx, p, start, c.Term.Out)
-	}
-	into, as := to, ""
-	if info, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-		into, as = filepath.Dir(to), filepath.Base(to)
-	}
-	root, err := os.OpenRoot(into)
-	if err != nil {
-		return fmt.Errorf("open the destination: %w", err)
-	}
-	defer root.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r, w := io.Pipe()
-	go func() { w.CloseWithError(receiveCopy(ctx, p, start, progress.Writer(ctx, "receiving", w))) }()
-	err = tree.Unpack(r, root, as)
-	if err == nil {
-		_, err = io.Copy(io.Discard, r) // the archive's padding, and an error of the peer
-	}
-	return err
-}
-
-func receiveCopy(ctx context.Context, p *client.Client, start *apiv1.CopyStart, w io.Writer) error {
-	stream, err := p.Copy(ctx)
+	stream, err := c.Conn.Peer().Copy(ctx)
 	if err != nil {
 		return err
 	}
@@ -105,18 +81,32 @@ func receiveCopy(ctx context.Context, p *client.Client, start *apiv1.CopyStart, 
 	if err := stream.CloseRequest(); err != nil {
 		return err
 	}
-	for {
-		got, err := stream.Receive()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if _, err := w.Write(got.GetData()); err != nil {
-			return err
-		}
+
+	archive := &apiv1.ChunkReader[*apiv1.CopyData]{Receive: stream.Receive}
+	if to == terminal.StdinName {
+		_, err := io.Copy(c.Term.Out, archive)
+		return err
 	}
+	return unpack(io.TeeReader(archive, progress.Writer(ctx, "receiving", io.Discard)), to)
+}
+
+// unpack extracts an archive into a directory, or else under a new name.
+func unpack(archive io.Reader, to string) error {
+	into, as := to, ""
+	if info, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
+		into, as = filepath.Dir(to), filepath.Base(to)
+	}
+	root, err := os.OpenRoot(into)
+	if err != nil {
+		return fmt.Errorf("open the destination: %w", err)
+	}
+	defer root.Close()
+
+	if err := tree.Unpack(archive, root, as); err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, archive) // the archive's padding, and an error of the peer
+	return err
 }
 
 // copyIn sends a file or directory of this computer, or the archive of the standard input.
@@ -140,8 +130,8 @@ func copyIn(ctx context.Context, c *command.Parts, start *apiv1.CopyStart, from 
 	defer stream.CloseResponse()
 	err = stream.Send(&apiv1.CopyData{Start: start})
 	if err == nil {
-		chunks := apiv1.ChunkWriter(func(b []byte) error { return stream.Send(&apiv1.CopyData{Data: b}) })
-		err = write(progress.Writer(ctx, "sending", chunks))
+		send := func(chunk *apiv1.Chunk) error { return stream.Send(&apiv1.CopyData{Data: chunk.GetData()}) }
+		err = apiv1.WriteChunks(send, func(w io.Writer) error { return write(progress.Writer(ctx, "sending", w)) })
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
