@@ -37,7 +37,7 @@ var (
 func (s *service) caddy(site string, labels map[string]string) []string {
 	m := caddyUpstream().FindStringSubmatch(labels[site+".reverse_proxy"])
 	options, used := s.caddyOptions(s.in.Name, site)
-	to := proxy.Container{Service: s.source.AllServices()[s.in.Name], Project: s.source}
+	to := proxy.Container{Service: s.original(), Project: s.source}
 	for _, address := range proxy.List(labels[site]) {
 		s.labelHost(proxy.CaddyHost(address))
 		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, to))

@@ -23,7 +23,7 @@ func (s *service) markCopy() {
 	if s.lines == nil { // a scratch conversion has not read the files
 		return
 	}
-	if len(sharedNetworks(s.source, s.source.AllServices()[s.in.Name])) > 0 && !slices.Contains(s.ownNames(), s.source.Name) {
+	if len(sharedNetworks(s.source, s.original())) > 0 && !slices.Contains(s.ownNames(), s.source.Name) {
 		if s.source.Extensions == nil {
 			s.source.Extensions = types.Extensions{}
 		}

@@ -16,7 +16,7 @@ func (s *service) hasHostNetwork() bool {
 
 // joinHostNetwork keeps the exposed ports of such a service, and admits the networks that reach the machine in Docker.
 func joinHostNetwork(s *service) {
-	s.in.Expose = s.source.AllServices()[s.in.Name].Expose
+	s.in.Expose = s.original().Expose
 	if !s.separated {
 		return
 	}

@@ -55,7 +55,7 @@ const maxChosen = 1000
 
 // publishable returns the ports that can be published, and omits or refuses the others.
 func (s *service) publishable(all []types.ServicePortConfig) (list []types.ServicePortConfig) {
-	written := s.source.AllServices()[s.in.Name]
+	written := s.original()
 	bound, internal, chosen := boundTo(s.source, written), isInternal(s.source, written), 0
 	private, sctp := map[string][]int{}, []int(nil) // private holds ports by the address that they are bound to
 	var local []types.ServicePortConfig

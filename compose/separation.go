@@ -55,7 +55,7 @@ func isInternal(project *types.Project, s types.ServiceConfig) bool {
 
 // separation converts the service's networks. If they keep any services apart, each becomes an Allow among its members.
 func (s *service) separation() {
-	written := s.source.AllServices()[s.in.Name]
+	written := s.original()
 	own := networksOf(written)
 	s.markCopy()
 

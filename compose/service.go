@@ -141,6 +141,14 @@ func (p *conversion) awaited(s types.ServiceConfig, condition string) bool {
 	return p.awaiting[awaiting{s.Name, condition}]
 }
 
+// original returns the service as the files have it, even if it is not selected.
+func (s *service) original() types.ServiceConfig {
+	if disabled, ok := s.source.DisabledServices[s.in.Name]; ok {
+		return disabled
+	}
+	return s.source.Services[s.in.Name]
+}
+
 func (p *conversion) workload(s types.ServiceConfig) api.Key {
 	s = p.hostOf(s)
 	if p.isJob(s) {

@@ -94,9 +94,14 @@ func (p *conversion) findShownCredentials() {
 		}
 	}
 
+	deployed := map[api.Key]api.Fields{}
+	for name, s := range p.source.Services {
+		deployed[p.workload(s)] = p.deployed[name]
+	}
+
 	for _, key := range slices.DeleteFunc(p.Keys(), secret.Is) {
 		f := p.Objects[key]
-		p.omitLabels(key, all, scalars)
+		p.omitLabels(key, deployed[key], all, scalars)
 
 		for _, path := range f.Paths() {
 			if pod.TakesReferences(path) || api.Below(path, "spec.labels") || api.Match("spec.containers.*.image", path) {
@@ -111,9 +116,9 @@ func (p *conversion) findShownCredentials() {
 
 // outsiders returns the credentials in the project's variables.
 func (p *conversion) outsiders(scalars []scalar) (list []outsider) {
+	named, literal := shownVariables(p.scalars), literalTexts(scalars)
 	for _, name := range slices.Sorted(maps.Keys(p.vars.secrets)) {
-		value := p.vars.secrets[name]
-		isNamed := slices.ContainsFunc(p.scalars, func(s scalar) bool { return s.names(name) && !unshownSetting().MatchString(s.path) })
+		value, isNamed := p.vars.secrets[name], named[name]
 		if isNamed {
 			value = p.vars.reveal(value)
 		}
@@ -129,15 +134,38 @@ func (p *conversion) outsiders(scalars []scalar) (list []outsider) {
 			continue
 		}
 		for _, part := range unique(append(secretname.Credentials(name, value), value)) {
-			isDistinct := (isNamed || len(part) >= minRecognized) && !p.hasOtherSource(part, name, scalars)
+			isDistinct := (isNamed || len(part) >= minRecognized) && !p.hasOtherSource(part, name, literal)
 			list = append(list, outsider{name: name, variable: name, value: part, isEvident: isDistinct && slices.Contains(certain, part)})
 		}
 	}
 	return list
 }
 
+// shownVariables returns the variables that occur in settings which a spec may show.
+func shownVariables(scalars []scalar) map[string]bool {
+	named := map[string]bool{}
+	for _, s := range scalars {
+		for _, m := range variableName().FindAllStringSubmatch(s.text, -1) {
+			if !unshownSetting().MatchString(s.path) {
+				named[m[1]] = true
+			}
+		}
+	}
+	return named
+}
+
+// literalTexts returns the distinct scalars outside of environments, in lower case and without their variables.
+func literalTexts(scalars []scalar) (texts []string) {
+	for _, s := range scalars {
+		if !strings.Contains(s.path, ".environment") {
+			texts = append(texts, strings.ToLower(variableName().ReplaceAllString(s.text, " ")))
+		}
+	}
+	return unique(texts)
+}
+
 // hasOtherSource reports whether the value of a variable may also reach a spec from the files, the project's name, or another variable.
-func (p *conversion) hasOtherSource(value, variable string, scalars []scalar) bool {
+func (p *conversion) hasOtherSource(value, variable string, literal []string) bool {
 	value = strings.ToLower(value)
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), value) }
 	for name, text := range p.vars.used {
@@ -145,9 +173,7 @@ func (p *conversion) hasOtherSource(value, variable string, scalars []scalar) bo
 			return true
 		}
 	}
-	return has(p.source.Name) || slices.ContainsFunc(scalars, func(s scalar) bool {
-		return !strings.Contains(s.path, ".environment") && has(variableName().ReplaceAllString(s.text, " "))
-	})
+	return has(p.source.Name) || slices.ContainsFunc(literal, func(text string) bool { return strings.Contains(text, value) })
 }
 
 // outsiderIn returns an outsider that a field shows.
@@ -169,14 +195,7 @@ func outsiderIn(f api.Fields, path string, all []outsider, scalars []scalar) (ou
 }
 
 // omitLabels leaves out the labels of a workload that have an outsider, unless they are deployed.
-func (p *conversion) omitLabels(key api.Key, all []outsider, scalars []scalar) {
-	var deployed api.Fields
-	for name, s := range p.source.Services {
-		if p.workload(s) == key {
-			deployed = p.deployed[name]
-		}
-	}
-
+func (p *conversion) omitLabels(key api.Key, deployed api.Fields, all []outsider, scalars []scalar) {
 	f := p.Objects[key]
 	for label, value := range f.Map("spec.labels") {
 		path := api.Child("spec.labels", label)

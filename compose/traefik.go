@@ -85,7 +85,7 @@ func (r traefikRouter) port() (port int, scheme string, used []string) {
 
 // isOnlyAtLoopback reports whether the files name a port of the service only to publish it at a loopback address.
 func (s *service) isOnlyAtLoopback(port uint16) bool {
-	written, found := s.source.AllServices()[s.in.Name], false
+	written, found := s.original(), false
 	for _, p := range written.Ports {
 		if p.Target != uint32(port) {
 			continue

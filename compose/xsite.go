@@ -70,7 +70,7 @@ func convertSite(s *service) {
 
 // lacksTCP reports whether the files name a port of the service only for other protocols.
 func (s *service) lacksTCP(port uint16) bool {
-	written := s.source.AllServices()[s.in.Name]
+	written := s.original()
 	var protocols []string
 	for _, p := range written.Ports {
 		if p.Target == uint32(port) {
