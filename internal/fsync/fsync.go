@@ -8,28 +8,50 @@ import (
 	"path/filepath"
 	"runtime"
 	"syscall"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Replace writes a file that only its owner may read. After a crash, the file has either its old or its new content.
 // Calls for the same path must not overlap.
-func Replace(path string, data []byte) error {
-	return ReplaceWith(path, func(w io.Writer) error {
-		_, err := w.Write(data)
-		return err
-	})
-}
+func Replace(path string, data []byte) error { return ReplaceWith(path, writing(data)) }
 
 // ReplaceWith is like Replace, and lets write fill the file.
 func ReplaceWith(path string, write func(io.Writer) error) error {
+	if err := swap(path, write); err != nil {
+		return err
+	}
+	return Dir(filepath.Dir(path))
+}
+
+// maxSyncs is how many files ReplaceAll syncs at once. The file system commits those together.
+const maxSyncs = 16
+
+// ReplaceAll is like Replace for some files of a directory, by their names. A crash or an error may leave any of them as it was.
+func ReplaceAll(dir string, files map[string][]byte) error {
+	var g errgroup.Group
+	g.SetLimit(maxSyncs)
+	for name, data := range files {
+		g.Go(func() error { return swap(filepath.Join(dir, name), writing(data)) })
+	}
+	return errors.Join(g.Wait(), Dir(dir))
+}
+
+func writing(data []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	}
+}
+
+// swap replaces a file without syncing its directory.
+func swap(path string, write func(io.Writer) error) error {
 	next := path + ".new"
 	if err := Create(next, write); err != nil {
 		os.Remove(next)
 		return err
 	}
-	if err := os.Rename(next, path); err != nil {
-		return err
-	}
-	return Dir(filepath.Dir(path))
+	return os.Rename(next, path)
 }
 
 // Create creates or replaces a file that only its owner may read, lets write fill it, and syncs it.

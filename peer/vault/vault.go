@@ -68,15 +68,21 @@ func (v *Vault) file(key api.Key, ref string) string {
 
 // Put stores items durably.
 func (v *Vault) Put(items ...Item) error {
+	if len(items) == 0 {
+		return nil
+	}
+	files := map[string][]byte{}
+	for _, i := range items {
+		files[filepath.Base(v.file(i.Secret, i.Ref()))] = v.cipher.Seal(nil, nil, i.Salted, nil)
+	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for _, i := range items {
-		if os.Mkdir(v.dir, 0o700) == nil {
-			_ = fsync.Dir(filepath.Dir(v.dir)) // writing the file reports a broken disk
-		}
-		if err := fsync.Replace(v.file(i.Secret, i.Ref()), v.cipher.Seal(nil, nil, i.Salted, nil)); err != nil {
-			return fmt.Errorf("store a value of %s: %w", i.Secret, err)
-		}
+	if os.Mkdir(v.dir, 0o700) == nil {
+		_ = fsync.Dir(filepath.Dir(v.dir)) // writing the files reports a broken disk
+	}
+	if err := fsync.ReplaceAll(v.dir, files); err != nil {
+		return fmt.Errorf("store the values of secrets: %w", err)
 	}
 	return nil
 }
