@@ -26,7 +26,7 @@ type Roots struct {
 // Roots returns the images that an object needs on this machine. If it runs elsewhere, it only needs those that
 // it names by digest: their tag may have moved, and there may be no other copy.
 func (c *Core) Roots(key api.Key) Roots {
-	seen, ok := c.See(key)
+	seen, ok := c.Recorded(key)
 	if !ok {
 		return Roots{}
 	}

@@ -35,7 +35,7 @@ func (t *Trials) Failures(c *peer.Core, key api.Key) Failures {
 	if c.Catalog().Table(key.Kind).Children == "" {
 		return nil
 	}
-	seen, exists := c.See(key)
+	seen, exists := c.Recorded(key)
 	if !exists || seen.Folded == nil {
 		return nil
 	}

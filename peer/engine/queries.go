@@ -37,6 +37,16 @@ func (q Queries) See(key api.Key) (Seen, bool) {
 	return s, !s.Eval.Gone
 }
 
+// Recorded is like [Queries.See] for callers that read neither the evaluation nor derived fields, and so is far quicker.
+func (q Queries) Recorded(key api.Key) (Seen, bool) {
+	t, ok := q.e.table.objects[crdt.Ref(key)]
+	if !ok || t.snap() == nil || t.snap().Deleted { // only an evaluation tells whether a deleted object is gone
+		return q.See(key)
+	}
+	folded, _ := q.e.replica.State().Object(t.ref)
+	return Seen{Invalid: t.cached().invalid, Object: t.snap(), Folded: folded, Kind: t.kind}, true
+}
+
 func (q Queries) see(t *tracked) Seen {
 	v := &view{e: q.e.evaluator, forQuery: true}
 	snap := q.e.evaluator.derive(t, v)
