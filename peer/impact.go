@@ -50,7 +50,7 @@ func (t *tally) add(c *Core, o *lifecycle.Object) {
 	folded, _ := c.replica.State().Object(ref)
 	after.Fields = t.next.Kind.Effective(api.Fields(folded.Values()))
 	after.Left = t.next.Kind.Left(folded)
-	steps, _ := c.engine.Plan(&t.next.Kind, o, &after, t.next.Kind.Goal(after.Fields), nil)
+	steps, _ := c.engine.Planner(nil).Plan(&t.next.Kind, o, &after, t.next.Kind.Goal(after.Fields))
 	for _, s := range steps {
 		h, hooked := t.next.Hooks[s.Step]
 		_, ran := o.Results[s.Step]

@@ -51,9 +51,10 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 	if err := cmp.Or(checkQuotas(c.writes, edits), checkSync(c.writes, edits)); err != nil {
 		return nil, err
 	}
+	planner := c.engine.Planner(together)
 	for i, edit := range edits {
 		p, ch := &plans[i], &changes[i]
-		p.Steps, p.From = c.engine.Plan(&ch.kind, ch.before, &ch.after, ch.goal, together)
+		p.Steps, p.From = planner.Plan(&ch.kind, ch.before, &ch.after, ch.goal)
 		p.To = p.From
 		for _, s := range p.Steps {
 			if _, ok := s.Outputs["status.machine"]; ok {
@@ -131,7 +132,7 @@ func (c *Core) planChildren(
 
 		kind, after := next.Kinds[before.Key.Kind].Kind, *before
 		after.Fields, after.Rev = kind.Effective(spec), after.Rev+1
-		more, _ := c.engine.Plan(&kind, before, &after, c.engine.GoalOf(&kind, after.Fields), together)
+		more, _ := c.engine.Planner(together).Plan(&kind, before, &after, c.engine.GoalOf(&kind, after.Fields))
 		steps = append(steps, more...)
 	}
 	return steps
@@ -150,7 +151,7 @@ func (c *Core) effectsOnMounters(next preview, edited api.Key, together map[api.
 			continue
 		}
 
-		steps, _ := c.engine.Plan(&kind, o, o, c.engine.GoalOf(&kind, o.Fields), together)
+		steps, _ := c.engine.Planner(together).Plan(&kind, o, o, c.engine.GoalOf(&kind, o.Fields))
 		if slices.ContainsFunc(steps, changesLease) {
 			list = append(list, o.Key.String()+": its containers restart, since the volume gains or loses its lease")
 		} else if slices.ContainsFunc(steps, func(s lifecycle.PlanStep) bool { return changesSync(s, edited.Namespace, together) }) {

@@ -36,12 +36,14 @@ func leastAllocations(t *testing.T, call func() (any, error)) float64 {
 func TestCommandsGrowOnlyWithWhatTheyShow(t *testing.T) {
 	m, ctx := newMachine(t), t.Context()
 	count := 0
+	var all []string
 	add := func(n int) (any, error) {
 		var documents []string
 		for range n {
 			documents = append(documents, application(count)...)
 			count++
 		}
+		all = append(all, documents...)
 		return m.admin.write(m.request(documents...)), nil
 	}
 	why := func(kind string) func() (any, error) {
@@ -58,6 +60,7 @@ func TestCommandsGrowOnlyWithWhatTheyShow(t *testing.T) {
 		{"why of a secret", 1.3, why("Secret")},
 		{"status", 12, func() (any, error) { return m.admin.Status(ctx, &apiv1.StatusRequest{}) }},
 		{"get sites", 12, func() (any, error) { return m.admin.Get(ctx, &apiv1.GetRequest{Kind: "Site"}) }},
+		{"a plan of all", 11, func() (any, error) { return m.admin.Plan(ctx, m.request(all...)) }},
 		{"one more application", 1.3, func() (any, error) { return add(1) }},
 	}
 	measure := func(size int) (counts []float64) {
@@ -97,5 +100,18 @@ func TestAHistoryWithDiffsIsLinear(t *testing.T) {
 
 	if few, many := measure(20), measure(200); many > 12*few {
 		t.Errorf("%v allocations for 20 revisions, and %v for 200", few, many)
+	}
+}
+
+func TestAHistoryEvaluatesNoPod(t *testing.T) {
+	m := newMachine(t)
+	measure := func(name string, replicas int) float64 {
+		m.admin.write(m.request(workload("Deployment shop/"+name, "ports: {http: 80}", fmt.Sprint("replicas: ", replicas), "require: {a: b}")))
+		req := &apiv1.HistoryRequest{Key: &apiv1.Key{Kind: "Deployment", Namespace: "shop", Name: name}}
+		return leastAllocations(t, func() (any, error) { return m.admin.History(t.Context(), req) })
+	}
+
+	if few, many := measure("small", 1), measure("large", 50); many > 1.5*few {
+		t.Errorf("%v allocations for a deployment with one pod, and %v for one with 50", few, many)
 	}
 }

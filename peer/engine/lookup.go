@@ -115,21 +115,40 @@ func (v *planView) Lookup(def lifecycle.Index, kind string, terms []string) (lis
 	return list
 }
 
+// editedTerms lists the existing objects of a change set under the terms that they will have. It has the indexes that a plan has used.
+type editedTerms map[*termIndex]*termIndex
+
+// editedIndex returns the counterpart of an index for the edited objects.
+func (v *planView) editedIndex(ix *termIndex) *termIndex {
+	if v.edited[ix] != nil {
+		return v.edited[ix]
+	}
+
+	edited := &termIndex{objects: index{}}
+	for key, o := range v.together { // the order has no effect
+		t := v.e.table.objects[crdt.Ref(key)]
+		if key.Kind != ix.kind || o == nil || t == nil || t.life == 0 || t.gone {
+			continue
+		}
+		for _, term := range ix.Terms(o) {
+			edited.objects.add(term, t)
+		}
+	}
+	v.edited[ix] = edited
+	return edited
+}
+
 // LookupKeys implements [lifecycle.Finder].
 func (v *planView) LookupKeys(def lifecycle.Index, kind string, terms []string) (keys []api.Key) {
-	for _, t := range v.e.table.indexOf(def, kind).having(terms) {
+	ix := v.e.table.indexOf(def, kind)
+	for _, t := range ix.having(terms) {
 		if key := api.Key(t.ref); v.together[key] == nil {
 			keys = append(keys, key)
 		}
 	}
 
-	for key, o := range v.together { // sorted below
-		if key.Kind != kind || o == nil {
-			continue
-		}
-		if t := v.e.table.objects[crdt.Ref(key)]; t != nil && t.life != 0 && !t.gone && def.Has(o, terms...) {
-			keys = append(keys, key)
-		}
+	for _, t := range v.editedIndex(ix).having(terms) {
+		keys = append(keys, api.Key(t.ref))
 	}
 	slices.SortFunc(keys, api.Key.Compare)
 	return keys

@@ -49,7 +49,7 @@ func (v *view) Users(key api.Key) (list []*lifecycle.Object) {
 
 // Cluster returns a view of the cluster in which some objects are as given. It is valid until the next turn.
 func (q Queries) Cluster(together map[api.Key]*lifecycle.Object) lifecycle.Cluster {
-	return &planView{view: view{e: q.e.evaluator, forQuery: true}, together: together}
+	return &planView{view: view{e: q.e.evaluator, forQuery: true}, together: together, edited: editedTerms{}}
 }
 
 // declare writes the volumes of a child that its parent does not declare, such as one that an autoscaler added.

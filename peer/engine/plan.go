@@ -19,16 +19,29 @@ func (e *Engine) Known(ref crdt.Ref) *lifecycle.Object {
 	return nil
 }
 
+// Planner plans the edits of one change set. It is valid until the next turn.
+type Planner struct {
+	e        *Engine
+	together map[api.Key]*lifecycle.Object
+	edited   editedTerms
+}
+
+// Planner returns a planner for objects that change together, as they will be.
+func (e *Engine) Planner(together map[api.Key]*lifecycle.Object) Planner {
+	return Planner{e, together, editedTerms{}}
+}
+
 // Plan returns the steps that would run if an object became another one with a goal, and the machine
-// that it is on. The kind may differ from the current one. together holds the objects that change with it.
-func (e *Engine) Plan(kind *registry.Compiled, before, after *lifecycle.Object, goal string, together map[api.Key]*lifecycle.Object) (steps []lifecycle.PlanStep, from string) {
+// that it is on. The kind may differ from the current one.
+func (p Planner) Plan(kind *registry.Compiled, before, after *lifecycle.Object, goal string) (steps []lifecycle.PlanStep, from string) {
+	e := p.e
 	ref := crdt.Ref(before.Key)
 	t := e.table.objects[ref]
 	if t == nil {
 		t = &tracked{of: e.table, ref: ref, kind: kind}
 	}
 	env := e.evaluator.env(t, before)
-	v := &planView{view: view{e: e.evaluator}, pod: ref, together: together}
+	v := &planView{view: view{e: e.evaluator}, pod: ref, together: p.together, edited: p.edited}
 	var known *lifecycle.Memo
 	if t.life != 0 {
 		known = &t.cached().memo
@@ -49,6 +62,7 @@ type planView struct {
 	pod      crdt.Ref
 	machine  string
 	together map[api.Key]*lifecycle.Object // as they will be
+	edited   editedTerms
 }
 
 func (v *planView) Object(key api.Key) (*lifecycle.Object, bool) {
