@@ -122,7 +122,7 @@ func fixedMachines(ctx context.Context, c Cluster, key api.Key, f api.Fields) (n
 		return nil, nil
 	}
 
-	pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: key.Namespace})
+	pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: key.Namespace, Parent: key.String()})
 	for _, o := range pods.GetObjects() {
 		spec := api.Fields(o.GetFields())
 		if !o.GetDeleting() && spec.String("spec.parent.object") == key.String() && len(cdiRequests(spec)) == 0 {

@@ -198,7 +198,7 @@ func (p *Project) namesOf(group []*sharer) string {
 // findHosts fills in the hosts of some workloads. Machines that have left the cluster don't count.
 func findHosts(ctx context.Context, c Cluster, group []*sharer, machines []*apiv1.MachineInfo) error {
 	for _, s := range group {
-		pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: s.key.Namespace})
+		pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: s.key.Namespace, Parent: s.key.String()})
 		if err != nil {
 			return err
 		}
