@@ -190,6 +190,9 @@ func (c *Core) moves(edited api.Key, together map[api.Key]*lifecycle.Object) (li
 	}
 	now, then := c.Cluster(nil), c.Cluster(changed)
 	for _, o := range c.Objects(volume.Key("", "").Kind) {
+		if edited.Namespace != "" && edited.Namespace != o.Key.Namespace { // a volume follows only the objects of its own
+			continue
+		}
 		next, _ := then.Object(o.Key)
 		before, blocked := volume.Target(now, podkind.Pods{}, o)
 		m := Move{Volume: o.Key, From: volume.Of(o).Home()}

@@ -115,3 +115,22 @@ func TestAHistoryEvaluatesNoPod(t *testing.T) {
 		t.Errorf("%v allocations for a deployment with one pod, and %v for one with 50", few, many)
 	}
 }
+
+func TestAPlanPlacesNoVolumesOfOtherProjects(t *testing.T) {
+	m := newMachine(t)
+	count := 0
+	measure := func(size int) float64 {
+		var documents []string
+		for ; count < size; count++ {
+			documents = append(documents, object(fmt.Sprint("Volume shop/v", count), "type: directory"))
+		}
+		m.admin.write(m.request(documents...))
+
+		req := m.request(object("Volume blog/posts", "type: directory"))
+		return leastAllocations(t, func() (any, error) { return m.admin.Plan(t.Context(), req) })
+	}
+
+	if few, many := measure(4), measure(40); many > 1.5*few {
+		t.Errorf("%v allocations beside 4 volumes, and %v beside 40", few, many)
+	}
+}
