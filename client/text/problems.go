@@ -38,18 +38,19 @@ func isLoud(p *apiv1.Problem) bool {
 // problems lists the problems that need a person, and counts those that are silenced.
 func (s Style) problems(problems []*apiv1.Problem, headline func(*apiv1.Finding) string) (text string) {
 	var loud, silenced int
+	var lines strings.Builder
 	for _, p := range problems {
 		if p.GetSilenced() {
 			silenced++
 		} else if f := p.GetFinding(); isLoud(p) {
 			loud++
-			text += strings.Replace(s.hanging("", f.GetSeverity(), headline(f)), f.GetSeverity(), s.severity(f.GetSeverity()), 1)
-			text += s.hanging("  ", "also affected", affectedBy(p))
+			lines.WriteString(strings.Replace(s.hanging("", f.GetSeverity(), headline(f)), f.GetSeverity(), s.severity(f.GetSeverity()), 1))
+			lines.WriteString(s.hanging("  ", "also affected", affectedBy(p)))
 		}
 	}
 
 	if loud > 0 {
-		text = count(loud, "problem") + "; see `peer why OBJ`\n" + text
+		text = count(loud, "problem") + "; see `peer why OBJ`\n" + lines.String()
 	}
 	if silenced > 0 {
 		text += s.paint(sgrDim, count(silenced, "silenced problem")) + "\n"
