@@ -11,9 +11,12 @@ import (
 	"starling.dev/starling/internal/retry"
 )
 
-// firstProbe is the delay of the first probe after a container's start. The delay doubles, up to
-// the probe's period, until the first good answer.
-const firstProbe = 100 * time.Millisecond
+// StartPause returns the pause between two looks at a container that has not answered yet, at its age. The container is found ready
+// soon after it is, and one that never answers is asked ever more rarely.
+func StartPause(age time.Duration) time.Duration {
+	const least, usual = 10 * time.Millisecond, 100 * time.Millisecond
+	return max(min(age/4, usual), age/200, least).Truncate(least)
+}
 
 // probeText describes a probe in a few words.
 func probeText(p Probe) string {
@@ -51,8 +54,8 @@ type Pulse struct {
 // count holds one probe's consecutive answers.
 type count struct {
 	probe     Probe
+	began     time.Time
 	due       time.Time
-	delay     time.Duration
 	counted   time.Time // when a bad answer was last counted
 	good, bad int64
 	known     bool // it has passed or failed at least once
@@ -76,7 +79,7 @@ type Report struct {
 func NewPulse(container string, probes []Probe, now time.Time) *Pulse {
 	p := &Pulse{container: container, pauses: retry.Backoff{First: time.Second, Max: retry.NoLimit}}
 	for _, probe := range probes {
-		p.counts = append(p.counts, count{probe: probe, delay: min(firstProbe, probe.Period), due: now.Add(min(firstProbe, probe.Period)), counted: now})
+		p.counts = append(p.counts, count{probe: probe, began: now, due: now.Add(StartPause(0)), counted: now})
 	}
 	return p
 }
@@ -122,7 +125,7 @@ func (p *Pulse) Note(probe string, now time.Time, bad error) (Report, bool) {
 		return p.reported, false
 	}
 	if errors.Is(bad, ErrNotAsked) {
-		c.due = now.Add(c.delay)
+		c.due = now.Add(c.pauseAfterBad(now))
 		return p.reported, false
 	}
 	if bad == nil {
@@ -157,18 +160,21 @@ func (p *Pulse) Passing() bool {
 func (p *Pulse) begin(now time.Time) {
 	for i := range p.counts {
 		if c := &p.counts[i]; c.probe.Name != ProbeStartup {
-			c.due, c.counted = now, now
+			c.began, c.due, c.counted = now, now, now
 		}
 	}
 }
 
+// confirmPause is the pause between the first good answers, if a probe needs several.
+const confirmPause = 100 * time.Millisecond
+
 func (c *count) takeGood(now time.Time) {
 	c.good, c.bad, c.answered = c.good+1, 0, true
-	c.delay, c.due = c.probe.Period, now.Add(c.probe.Period)
+	c.due = now.Add(c.probe.Period)
 	if c.good >= c.probe.Successes {
 		c.known, c.passing = true, true
 	} else if !c.known {
-		c.due = now.Add(min(firstProbe, c.probe.Period)) // ask again soon, since the container answers
+		c.due = now.Add(min(confirmPause, c.probe.Period)) // ask again soon, since the container answers
 	}
 }
 
@@ -184,8 +190,21 @@ func (c *count) takeBad(now time.Time, bad error) {
 	if c.bad >= c.probe.StartFailures() || (c.known && c.bad >= c.probe.Failures) {
 		c.known, c.passing = true, false
 	}
-	c.delay = min(2*c.delay, c.probe.Period) // unlike with a retry.Backoff, a success leads to the longest delay
-	c.due = now.Add(c.delay)
+	c.due = now.Add(c.pauseAfterBad(now))
+}
+
+// pauseAfterBad returns the pause after a bad answer. A command gets at most half of the time, since the program needs the processor
+// for its start.
+func (c *count) pauseAfterBad(now time.Time) time.Duration {
+	if c.answered {
+		return c.probe.Period
+	}
+
+	pause := StartPause(now.Sub(c.began))
+	if len(c.probe.Exec) > 0 {
+		pause = max(pause, now.Sub(c.due))
+	}
+	return min(pause, c.probe.Period)
 }
 
 // report returns the state of the container. known is false while a probe that matters has neither

@@ -68,9 +68,26 @@ func from(good time.Duration) func(string, time.Duration) error {
 }
 
 func TestReadySoonAfterItIs(t *testing.T) {
-	a := ask(Probe{Name: ProbeReadiness, Failures: 3})
-	a.until(t, time.Minute, from(500*time.Millisecond))
-	a.wantLog(t, "700ms ready=true dead=false ") // asked at 100, 300 and 700 ms
+	for _, start := range []time.Duration{30 * time.Millisecond, 7500 * time.Millisecond, 45 * time.Second} {
+		a, asks := ask(Probe{Name: ProbeReadiness, Failures: 3}), 0
+		a.until(t, start+250*time.Millisecond, func(probe string, at time.Duration) error {
+			asks++
+			return from(start)(probe, at)
+		})
+		if !a.pulse.Passing() || asks > 400 {
+			t.Errorf("a start of %v: after %d probes, the reports are %q", start, asks, a.log)
+		}
+	}
+}
+
+func TestACommandGetsAtMostHalfOfTheTime(t *testing.T) {
+	now := time.Unix(1000, 0)
+	p := NewPulse("app", []Probe{{Name: ProbeReadiness, Exec: []string{"check"}, Period: time.Minute, Failures: 3}}, now)
+	_, began, _ := p.Next()
+	p.Note(ProbeReadiness, began.Add(time.Second), errRefused)
+	if _, next, _ := p.Next(); next.Sub(began) != 2*time.Second {
+		t.Errorf("a command that takes a second is repeated every %v; want 2s", next.Sub(began))
+	}
 }
 
 func TestReadinessComesAndGoes(t *testing.T) {
@@ -81,7 +98,7 @@ func TestReadinessComesAndGoes(t *testing.T) {
 		}
 		return nil
 	})
-	a.wantLog(t, "200ms ready=true dead=false ", "40.2s ready=false dead=false ReadinessFailed", "1m10.2s ready=true dead=false ")
+	a.wantLog(t, "110ms ready=true dead=false ", "40.11s ready=false dead=false ReadinessFailed", "1m10.11s ready=true dead=false ")
 	if r, _ := a.pulse.report(); r.Message != "" {
 		t.Errorf("a ready container has the message %q", r.Message)
 	}
@@ -96,7 +113,7 @@ func TestOneBadAnswerIsNoNews(t *testing.T) {
 		}
 		return nil
 	})
-	a.wantLog(t, "100ms ready=true dead=false ")
+	a.wantLog(t, "10ms ready=true dead=false ")
 }
 
 // A container has failures × period to start, however often it is probed.
@@ -113,7 +130,7 @@ func TestStartupTakesItsTime(t *testing.T) {
 	}
 	slow := ask(Probe{Name: ProbeStartup, Failures: 3}, Probe{Name: ProbeReadiness}, Probe{Name: ProbeLiveness})
 	slow.until(t, time.Minute, from(25*time.Second))
-	slow.wantLog(t, "32.7s ready=true dead=false ")
+	slow.wantLog(t, "25.06s ready=true dead=false ")
 }
 
 func TestLivenessFails(t *testing.T) {
@@ -124,7 +141,7 @@ func TestLivenessFails(t *testing.T) {
 		}
 		return nil
 	})
-	a.wantLog(t, "100ms ready=true dead=false ", "1m20.1s ready=false dead=true LivenessFailed")
+	a.wantLog(t, "10ms ready=true dead=false ", "1m20.01s ready=false dead=true LivenessFailed")
 	r, _ := a.pulse.report()
 	if want := "the liveness probe of container app (GET :8080/liveness) fails: answered 503 Service Unavailable"; r.Message != want {
 		t.Errorf("message %q, want %q", r.Message, want)
@@ -143,7 +160,7 @@ func TestWhatIsNotAskedCountsForNothing(t *testing.T) {
 		}
 		return fmt.Errorf("%w: containerd is down", ErrNotAsked)
 	})
-	a.wantLog(t, "100ms ready=true dead=false ")
+	a.wantLog(t, "10ms ready=true dead=false ")
 	a.until(t, 2*time.Hour, func(string, time.Duration) error { return errRefused })
 	if len(a.log) != 2 {
 		t.Errorf("a container that refuses was reported as %q", a.log)
@@ -159,7 +176,7 @@ func TestReportNamesThePresentReason(t *testing.T) {
 		return errRefused
 	})
 
-	a.wantLog(t, "1.5s ready=false dead=false ReadinessFailed", "10.5s ready=false dead=false ReadinessFailed")
+	a.wantLog(t, "1.01s ready=false dead=false ReadinessFailed", "10.01s ready=false dead=false ReadinessFailed")
 	if got := a.pulse.reported.Message; !strings.HasSuffix(got, errRefused.Error()) {
 		t.Errorf("the last report is %q, want the reason %q", got, errRefused)
 	}
