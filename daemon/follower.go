@@ -45,6 +45,8 @@ func (d *Daemon) followerConfig() network.Config {
 		OnLost:      d.mesh.Lost,
 		OnDirectory: func() { d.names.Changed() },
 		OnDrain:     func(ctx context.Context, podID string) { d.core.Post(ctx, engine.Leaving{ID: podID}) },
+		ConfirmAt:   d.mesh.ConfirmDrain,
+		InUse:       func(podID string, byName bool) bool { return d.podDialer().InUse(podID, byName) },
 		AwaitAt:     d.mesh.AwaitRequests,
 		Listening:   d.inventory.SetListening,
 		Answering:   d.inventory.SetPoolAddresses,

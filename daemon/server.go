@@ -60,7 +60,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Warn:    func(e lifecycle.Edited) []string { return append(settingFaults(e), d.relays.Warn(d.name(), e)...) },
 		WakePod: d.sleeper.Wake, Entrances: d.mesh.Entrances, Trust: d.verifier.Snapshot,
 		Traffic: network.Traffic(d.follower), Accesses: network.AccessLog(d.follower), Logs: d.logs,
-		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere,
+		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere, ConfirmDrain: d.follower.ConfirmDrain,
 		EnforceMaintenance: d.follower.EnforceMaintenance,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.name(), d.runtime.Images())

@@ -11815,6 +11815,94 @@ func (x *CanResponse) GetView() *View {
 	return nil
 }
 
+type ConfirmDrainRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PodId         string                 `protobuf:"bytes,1,opt,name=pod_id,json=podId,proto3" json:"pod_id,omitempty"`
+	Progress      uint64                 `protobuf:"varint,2,opt,name=progress,proto3" json:"progress,omitempty"` // of the pod's results on its machine; a machine that has fewer may yet learn that the pod is ready
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmDrainRequest) Reset() {
+	*x = ConfirmDrainRequest{}
+	mi := &file_starling_proto_msgTypes[152]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmDrainRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmDrainRequest) ProtoMessage() {}
+
+func (x *ConfirmDrainRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[152]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmDrainRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmDrainRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{152}
+}
+
+func (x *ConfirmDrainRequest) GetPodId() string {
+	if x != nil {
+		return x.PodId
+	}
+	return ""
+}
+
+func (x *ConfirmDrainRequest) GetProgress() uint64 {
+	if x != nil {
+		return x.Progress
+	}
+	return 0
+}
+
+type ConfirmDrainResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmDrainResponse) Reset() {
+	*x = ConfirmDrainResponse{}
+	mi := &file_starling_proto_msgTypes[153]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmDrainResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmDrainResponse) ProtoMessage() {}
+
+func (x *ConfirmDrainResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[153]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmDrainResponse.ProtoReflect.Descriptor instead.
+func (*ConfirmDrainResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{153}
+}
+
 type AwaitRequestsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PodId         string                 `protobuf:"bytes,1,opt,name=pod_id,json=podId,proto3" json:"pod_id,omitempty"`
@@ -11824,7 +11912,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11836,7 +11924,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11849,7 +11937,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{152}
+	return file_starling_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11867,7 +11955,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11879,7 +11967,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11892,7 +11980,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{153}
+	return file_starling_proto_rawDescGZIP(), []int{155}
 }
 
 type AwaitMaintenanceRequest struct {
@@ -11907,7 +11995,7 @@ type AwaitMaintenanceRequest struct {
 
 func (x *AwaitMaintenanceRequest) Reset() {
 	*x = AwaitMaintenanceRequest{}
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11919,7 +12007,7 @@ func (x *AwaitMaintenanceRequest) String() string {
 func (*AwaitMaintenanceRequest) ProtoMessage() {}
 
 func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11932,7 +12020,7 @@ func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceRequest.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{154}
+	return file_starling_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *AwaitMaintenanceRequest) GetKey() *Key {
@@ -11976,7 +12064,7 @@ type AwaitMaintenanceResponse struct {
 
 func (x *AwaitMaintenanceResponse) Reset() {
 	*x = AwaitMaintenanceResponse{}
-	mi := &file_starling_proto_msgTypes[155]
+	mi := &file_starling_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11988,7 +12076,7 @@ func (x *AwaitMaintenanceResponse) String() string {
 func (*AwaitMaintenanceResponse) ProtoMessage() {}
 
 func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[155]
+	mi := &file_starling_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12001,7 +12089,7 @@ func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceResponse.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{155}
+	return file_starling_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *AwaitMaintenanceResponse) GetReplaced() bool {
@@ -12042,7 +12130,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[156]
+	mi := &file_starling_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12054,7 +12142,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[156]
+	mi := &file_starling_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12067,7 +12155,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{156}
+	return file_starling_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -12092,7 +12180,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[157]
+	mi := &file_starling_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12104,7 +12192,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[157]
+	mi := &file_starling_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12117,7 +12205,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{157}
+	return file_starling_proto_rawDescGZIP(), []int{159}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -13194,7 +13282,11 @@ const file_starling_proto_rawDesc = "" +
 	"\vCanResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12%\n" +
-	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"-\n" +
+	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"H\n" +
+	"\x13ConfirmDrainRequest\x12\x15\n" +
+	"\x06pod_id\x18\x01 \x01(\tR\x05podId\x12\x1a\n" +
+	"\bprogress\x18\x02 \x01(\x04R\bprogress\"\x16\n" +
+	"\x14ConfirmDrainResponse\"-\n" +
 	"\x14AwaitRequestsRequest\x12\x15\n" +
 	"\x06pod_id\x18\x01 \x01(\tR\x05podId\"\x17\n" +
 	"\x15AwaitRequestsResponse\"\x82\x01\n" +
@@ -13223,7 +13315,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\xc5#\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\x9a$\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -13267,7 +13359,8 @@ const file_starling_proto_rawDesc = "" +
 	"RoundTrips\x12\x1e.starling.v1.RoundTripsRequest\x1a\x1f.starling.v1.RoundTripsResponse\x12A\n" +
 	"\x06Doctor\x12\x1a.starling.v1.DoctorRequest\x1a\x1b.starling.v1.DoctorResponse\x124\n" +
 	"\bTakeTurn\x12\x11.starling.v1.Turn\x1a\x11.starling.v1.Turn(\x010\x01\x12A\n" +
-	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12V\n" +
+	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12S\n" +
+	"\fConfirmDrain\x12 .starling.v1.ConfirmDrainRequest\x1a!.starling.v1.ConfirmDrainResponse\x12V\n" +
 	"\rAwaitRequests\x12!.starling.v1.AwaitRequestsRequest\x1a\".starling.v1.AwaitRequestsResponse\x12_\n" +
 	"\x10AwaitMaintenance\x12$.starling.v1.AwaitMaintenanceRequest\x1a%.starling.v1.AwaitMaintenanceResponse\x12D\n" +
 	"\aWakePod\x12\x1b.starling.v1.WakePodRequest\x1a\x1c.starling.v1.WakePodResponse\x12D\n" +
@@ -13307,7 +13400,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 176)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 178)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -13463,36 +13556,38 @@ var file_starling_proto_goTypes = []any{
 	(*UsersResponse)(nil),            // 151: starling.v1.UsersResponse
 	(*CanRequest)(nil),               // 152: starling.v1.CanRequest
 	(*CanResponse)(nil),              // 153: starling.v1.CanResponse
-	(*AwaitRequestsRequest)(nil),     // 154: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 155: starling.v1.AwaitRequestsResponse
-	(*AwaitMaintenanceRequest)(nil),  // 156: starling.v1.AwaitMaintenanceRequest
-	(*AwaitMaintenanceResponse)(nil), // 157: starling.v1.AwaitMaintenanceResponse
-	(*WakePodRequest)(nil),           // 158: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 159: starling.v1.WakePodResponse
-	nil,                              // 160: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 161: starling.v1.Edit.FieldsEntry
-	nil,                              // 162: starling.v1.Object.FieldsEntry
-	nil,                              // 163: starling.v1.Object.StatusEntry
-	nil,                              // 164: starling.v1.Traffic.MissingEntry
-	nil,                              // 165: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 166: starling.v1.ExecStart.SpecEntry
-	nil,                              // 167: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 168: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 169: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 170: starling.v1.Finding.FiguresEntry
-	nil,                              // 171: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 172: starling.v1.StepCall.FieldsEntry
-	nil,                              // 173: starling.v1.StepCall.PreviousEntry
-	nil,                              // 174: starling.v1.StepResult.OutputsEntry
-	nil,                              // 175: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 176: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 177: starling.v1.ForkResponse.SettingsEntry
+	(*ConfirmDrainRequest)(nil),      // 154: starling.v1.ConfirmDrainRequest
+	(*ConfirmDrainResponse)(nil),     // 155: starling.v1.ConfirmDrainResponse
+	(*AwaitRequestsRequest)(nil),     // 156: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 157: starling.v1.AwaitRequestsResponse
+	(*AwaitMaintenanceRequest)(nil),  // 158: starling.v1.AwaitMaintenanceRequest
+	(*AwaitMaintenanceResponse)(nil), // 159: starling.v1.AwaitMaintenanceResponse
+	(*WakePodRequest)(nil),           // 160: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 161: starling.v1.WakePodResponse
+	nil,                              // 162: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 163: starling.v1.Edit.FieldsEntry
+	nil,                              // 164: starling.v1.Object.FieldsEntry
+	nil,                              // 165: starling.v1.Object.StatusEntry
+	nil,                              // 166: starling.v1.Traffic.MissingEntry
+	nil,                              // 167: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 168: starling.v1.ExecStart.SpecEntry
+	nil,                              // 169: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 170: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 171: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 172: starling.v1.Finding.FiguresEntry
+	nil,                              // 173: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 174: starling.v1.StepCall.FieldsEntry
+	nil,                              // 175: starling.v1.StepCall.PreviousEntry
+	nil,                              // 176: starling.v1.StepResult.OutputsEntry
+	nil,                              // 177: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 178: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 179: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	160, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	162, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	161, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	163, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -13526,8 +13621,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 34: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 35: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 36: starling.v1.Object.key:type_name -> starling.v1.Key
-	162, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	163, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	164, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	165, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	32,  // 39: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	31,  // 40: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 41: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -13541,7 +13636,7 @@ var file_starling_proto_depIdxs = []int32{
 	63,  // 49: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	59,  // 50: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	39,  // 51: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	164, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	166, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 53: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	34,  // 54: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	41,  // 55: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -13573,20 +13668,20 @@ var file_starling_proto_depIdxs = []int32{
 	104, // 81: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	63,  // 82: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 83: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	165, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	167, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	66,  // 85: starling.v1.LogLine.batch:type_name -> starling.v1.LogBatch
 	65,  // 86: starling.v1.LogBatch.sources:type_name -> starling.v1.LogLine
 	68,  // 87: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	71,  // 88: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 89: starling.v1.ExecStart.key:type_name -> starling.v1.Key
 	71,  // 90: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	166, // 91: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
+	168, // 91: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
 	4,   // 92: starling.v1.ExecStart.objects:type_name -> starling.v1.Edit
 	2,   // 93: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	69,  // 94: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	2,   // 95: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
 	2,   // 96: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	167, // 97: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	169, // 97: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	75,  // 98: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 99: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	3,   // 100: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -13601,12 +13696,12 @@ var file_starling_proto_depIdxs = []int32{
 	94,  // 109: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	2,   // 110: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	98,  // 111: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	168, // 112: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	170, // 112: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	3,   // 113: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	2,   // 114: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	2,   // 115: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	2,   // 116: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	169, // 117: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	171, // 117: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	99,  // 118: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	102, // 119: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	93,  // 120: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -13614,24 +13709,24 @@ var file_starling_proto_depIdxs = []int32{
 	98,  // 122: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	2,   // 123: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	2,   // 124: starling.v1.Finding.object:type_name -> starling.v1.Key
-	170, // 125: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	172, // 125: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	106, // 126: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	2,   // 127: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
 	104, // 128: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	104, // 129: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	3,   // 130: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	171, // 131: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	173, // 131: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	3,   // 132: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	111, // 133: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	2,   // 134: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	172, // 135: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	173, // 136: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	174, // 137: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	174, // 135: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	175, // 136: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	176, // 137: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	114, // 138: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	175, // 139: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	177, // 139: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	3,   // 140: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	3,   // 141: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	176, // 142: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	178, // 142: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	2,   // 143: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	2,   // 144: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	3,   // 145: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
@@ -13643,7 +13738,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 151: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
 	2,   // 152: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
 	137, // 153: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	177, // 154: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	179, // 154: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
 	8,   // 155: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 156: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
 	2,   // 157: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
@@ -13702,97 +13797,99 @@ var file_starling_proto_depIdxs = []int32{
 	103, // 210: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
 	22,  // 211: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
 	105, // 212: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	154, // 213: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	156, // 214: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
-	158, // 215: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 216: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	118, // 217: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	116, // 218: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	110, // 219: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	113, // 220: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	85,  // 221: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	120, // 222: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	121, // 223: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	124, // 224: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	125, // 225: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	127, // 226: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	129, // 227: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	131, // 228: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	85,  // 229: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	85,  // 230: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	142, // 231: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	138, // 232: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	140, // 233: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	134, // 234: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	135, // 235: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	108, // 236: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 237: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 238: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 239: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 240: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	29,  // 241: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	24,  // 242: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
-	26,  // 243: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 244: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	33,  // 245: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	37,  // 246: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	42,  // 247: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	52,  // 248: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	55,  // 249: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	35,  // 250: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	58,  // 251: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	65,  // 252: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	72,  // 253: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	72,  // 254: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	70,  // 255: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	73,  // 256: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	76,  // 257: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	78,  // 258: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	80,  // 259: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	82,  // 260: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	84,  // 261: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	148, // 262: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	148, // 263: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	151, // 264: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	153, // 265: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	91,  // 266: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	91,  // 267: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	87,  // 268: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	91,  // 269: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	95,  // 270: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	97,  // 271: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	101, // 272: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	45,  // 273: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	48,  // 274: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	107, // 275: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	22,  // 276: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
-	106, // 277: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	155, // 278: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	157, // 279: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
-	159, // 280: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 281: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	119, // 282: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	117, // 283: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	112, // 284: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	115, // 285: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	120, // 286: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	85,  // 287: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	122, // 288: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	85,  // 289: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	126, // 290: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	128, // 291: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	130, // 292: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	132, // 293: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	85,  // 294: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	85,  // 295: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	143, // 296: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	139, // 297: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	141, // 298: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	137, // 299: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	136, // 300: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	109, // 301: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	237, // [237:302] is the sub-list for method output_type
-	172, // [172:237] is the sub-list for method input_type
+	154, // 213: starling.v1.Starling.ConfirmDrain:input_type -> starling.v1.ConfirmDrainRequest
+	156, // 214: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	158, // 215: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	160, // 216: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 217: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	118, // 218: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	116, // 219: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	110, // 220: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	113, // 221: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	85,  // 222: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	120, // 223: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	121, // 224: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	124, // 225: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	125, // 226: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	127, // 227: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	129, // 228: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	131, // 229: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	85,  // 230: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	85,  // 231: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	142, // 232: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	138, // 233: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	140, // 234: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	134, // 235: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	135, // 236: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	108, // 237: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 238: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 239: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 240: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 241: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	29,  // 242: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	24,  // 243: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
+	26,  // 244: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 245: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	33,  // 246: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	37,  // 247: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	42,  // 248: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	52,  // 249: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	55,  // 250: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	35,  // 251: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	58,  // 252: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	65,  // 253: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	72,  // 254: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	72,  // 255: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	70,  // 256: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	73,  // 257: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	76,  // 258: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	78,  // 259: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	80,  // 260: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	82,  // 261: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	84,  // 262: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	148, // 263: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	148, // 264: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	151, // 265: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	153, // 266: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	91,  // 267: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	91,  // 268: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	87,  // 269: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	91,  // 270: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	95,  // 271: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	97,  // 272: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	101, // 273: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	45,  // 274: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	48,  // 275: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	107, // 276: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	22,  // 277: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
+	106, // 278: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	155, // 279: starling.v1.Starling.ConfirmDrain:output_type -> starling.v1.ConfirmDrainResponse
+	157, // 280: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	159, // 281: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	161, // 282: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 283: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	119, // 284: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	117, // 285: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	112, // 286: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	115, // 287: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	120, // 288: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	85,  // 289: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	122, // 290: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	85,  // 291: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	126, // 292: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	128, // 293: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	130, // 294: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	132, // 295: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	85,  // 296: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	85,  // 297: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	143, // 298: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	139, // 299: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	141, // 300: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	137, // 301: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	136, // 302: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	109, // 303: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	238, // [238:304] is the sub-list for method output_type
+	172, // [172:238] is the sub-list for method input_type
 	172, // [172:172] is the sub-list for extension type_name
 	172, // [172:172] is the sub-list for extension extendee
 	0,   // [0:172] is the sub-list for field type_name
@@ -13810,7 +13907,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   176,
+			NumMessages:   178,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,6 +30,13 @@ func (g *Mesh) ImageMembers(ctx context.Context) []imagestore.Member {
 	return list
 }
 
+// ConfirmDrain waits until the services of another machine send no new connections to a pod.
+func (g *Mesh) ConfirmDrain(ctx context.Context, id crdt.MachineID, podID string, progress uint64) error {
+	request := &apiv1.ConfirmDrainRequest{PodId: podID, Progress: progress}
+	_, err := server.NewMemberClient(g.Transport.HTTPClient(id), id.String()).ConfirmDrain(ctx, request)
+	return err
+}
+
 // AwaitRequests waits for the requests that the sites of another machine have open at a pod.
 func (g *Mesh) AwaitRequests(ctx context.Context, id crdt.MachineID, podID string) error {
 	_, err := server.NewMemberClient(g.Transport.HTTPClient(id), id.String()).AwaitRequests(ctx, &apiv1.AwaitRequestsRequest{PodId: podID})

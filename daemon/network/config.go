@@ -44,6 +44,11 @@ type Config struct {
 	OnDirectory func()
 	// OnDrain receives each pod that [Follower.Drain] takes out of its services, so that other machines can do the same. Optional.
 	OnDrain func(ctx context.Context, podID string)
+	// ConfirmAt calls [Follower.ConfirmDrain] on another machine. Only [Follower.Drain] needs it.
+	ConfirmAt func(ctx context.Context, machine crdt.MachineID, podID string, progress uint64) error
+	// InUse reports whether a client may be using a pod of this machine. byName says that clients may have looked up its own address.
+	// Only [Follower.Drain] needs it.
+	InUse func(podID string, byName bool) bool
 	// AwaitAt calls [Requests.AwaitHere] on another machine. Only [Requests.Await] needs it.
 	AwaitAt func(ctx context.Context, machine crdt.MachineID, podID string) error
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.

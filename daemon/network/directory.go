@@ -150,11 +150,7 @@ func (f *Follower) entry(o *lifecycle.Object) service.Pod {
 	if len(pod.Bound(o.Fields)) > 0 && f.isBoundDown(o.Key) {
 		p.Wanted = false
 	}
-	if _, ok := f.draining[o.ID]; ok && !p.Serving && !p.Outdated {
-		delete(f.draining, o.ID) // the state excludes it now
-	} else if ok {
-		p.Serving, p.Outdated, p.Running = false, false, false
-	}
+	f.exclude(o, &p)
 	if f.retained[o.ID] && !p.Serving {
 		p.Outdated = true
 	}

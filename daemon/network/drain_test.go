@@ -1,6 +1,8 @@
 package network
 
 import (
+	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"testing"
@@ -8,8 +10,11 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
+	"starling.dev/starling/peer"
 )
 
 func TestARetainedPodServesUntilItsDrain(t *testing.T) {
@@ -51,5 +56,75 @@ func TestALastPodServesUntilNoLongRequestIsOpen(t *testing.T) {
 				t.Errorf("%s: it served during %d waits, want %d", name, awaited, tt.wantAwaited)
 			}
 		})
+	}
+}
+
+// drainingFollower returns a follower whose pod old has just left its service, and that asks one other machine.
+func drainingFollower(address netip.Addr, confirm func(context.Context) error, inUse func(byName bool) bool) *Follower {
+	old := service.Pod{Key: api.Key{Name: "old"}, ID: "old", Address: netip.MustParseAddr("fd00::1")}
+	f := &Follower{leftovers: &leftovers{}, directory: service.NewDirectory(), left: map[netip.Addr]time.Time{old.Address: time.Now()}}
+	f.directory.Update(service.Change{
+		Pods: []service.Pod{old}, Services: []service.Spec{{Key: api.Key{Name: "web"}, Address: address}},
+		Machines: []service.Machine{{Name: "m2"}, {Name: "m3", Silent: true}},
+	})
+
+	f.Requests = &Requests{directory: f.directory, lost: func(crdt.MachineID) bool { return false }}
+	f.Requests.set(map[string]crdt.MachineID{"m2": {2}, "m3": {3}}, nil)
+	f.cfg.Query = func(context.Context, func(*peer.Core)) error { return nil }
+	f.cfg.InUse = func(_ string, byName bool) bool { return inUse(byName) }
+	f.cfg.ConfirmAt = func(ctx context.Context, id crdt.MachineID, _ string, _ uint64) error {
+		if id != (crdt.MachineID{2}) {
+			return errors.New("the silent machine was called")
+		}
+		return confirm(ctx)
+	}
+	return f
+}
+
+func TestADrainEndsWhenAllMachinesHaveConfirmedAndNoClientIsLeft(t *testing.T) {
+	const soon, never = 20 * time.Millisecond, time.Hour
+	address := netip.MustParseAddr("fd00::80")
+	for name, tt := range map[string]struct {
+		address          netip.Addr
+		confirms, usedBy time.Duration
+		lacksCall        bool
+		want             time.Duration
+	}{
+		"nobody is late":              {address: address, confirms: soon, want: soon},
+		"a request is open":           {address: address, confirms: soon, usedBy: 300 * time.Millisecond, want: 300 * time.Millisecond},
+		"a connection stays open":     {address: address, confirms: soon, usedBy: never, want: drainFor},
+		"the name leads to the pod":   {confirms: soon, want: drainFor},
+		"a machine is late":           {address: address, confirms: 2 * time.Second, want: 2 * time.Second},
+		"its requests get their time": {address: address, confirms: 2 * time.Second, usedBy: never, want: 2*time.Second + drainFor},
+		"a machine never confirms":    {address: address, confirms: never, want: patience + drainFor},
+		"a machine lacks the call":    {address: address, lacksCall: true, want: drainFor},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			confirm := func(ctx context.Context) error {
+				if tt.lacksCall || !syncs.After(ctx, time.Until(began.Add(tt.confirms))) {
+					return errors.New("not confirmed")
+				}
+				return nil
+			}
+			f := drainingFollower(tt.address, confirm, func(byName bool) bool { return byName || time.Since(began) < tt.usedBy })
+
+			if err := f.Drain(t.Context(), "old"); err != nil || time.Since(began) != tt.want {
+				t.Errorf("%s: the drain ends after %v of virtual time with %v; want %v", name, time.Since(began), err, tt.want)
+			}
+		})
+	}
+}
+
+func TestAPodReturnsToItsServicesAfterARestartThatRecordedNoStart(t *testing.T) {
+	f := &Follower{draining: map[string]*exclusion{"web": {}}}
+	serves := func(attempt uint64) bool {
+		p := service.Pod{Serving: true}
+		f.exclude(&lifecycle.Object{ID: "web", Results: map[string]lifecycle.Result{"container": {Attempt: attempt}}}, &p)
+		return p.Serving
+	}
+
+	if before, after := serves(1), serves(2); before || !after {
+		t.Errorf("the pod serves during its drain: %v; after its restart: %v", before, after)
 	}
 }

@@ -64,8 +64,8 @@ type Follower struct {
 	left          map[netip.Addr]time.Time
 	// leaving and departed list the pods that have left a service, and those that are gone, until their flows are forgotten.
 	leaving, departed []netip.Addr
-	draining          map[string]time.Time // until when a pod is kept out of services, by pod ID
-	retained          map[string]bool      // by pod ID; see Retain
+	draining          map[string]*exclusion // by pod ID
+	retained          map[string]bool       // by pod ID; see Retain
 	stopping          waitingStops
 	// isBoundDown reports whether a pod stops with an object that it is bound to. It is valid only during the query of a step.
 	isBoundDown func(pod api.Key) bool
@@ -108,7 +108,7 @@ func New(cfg Config) (*Follower, error) {
 	f := &Follower{
 		cfg: cfg, graph: kinds["Pod"].Graph, directory: directory, tables: tables, sites: sites,
 		nudged: make(chan struct{}, 1), loaded: make(chan struct{}), begun: newBeginning(), leftovers: leftovers,
-		left: map[netip.Addr]time.Time{}, draining: map[string]time.Time{},
+		left: map[netip.Addr]time.Time{}, draining: map[string]*exclusion{},
 		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}}, fences: fences{links: fenced},
 	}
 	f.balancer.holder, f.balancer.watch = cfg.Holder, newWatcher(cfg.Probe, cfg.Heard, f.Nudge)
@@ -175,8 +175,8 @@ func (f *Follower) due() (in time.Duration) {
 	if len(f.host.wanted) > 0 && (in == 0 || lookAgain < in) {
 		in = lookAgain
 	}
-	for _, until := range f.draining {
-		if left := max(time.Until(until), pauseAfter); in == 0 || left < in {
+	for _, e := range f.draining {
+		if left := max(time.Until(e.until), pauseAfter); in == 0 || left < in {
 			in = left
 		}
 	}

@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"slices"
@@ -37,7 +38,7 @@ func (r *Requests) set(members map[string]crdt.MachineID, served []sites.Pods) {
 // after [Follower.Drain]. It skips machines that don't answer, or that run a release without the call.
 func (r *Requests) Await(ctx context.Context, podID string) {
 	r.mu.Lock()
-	members, served := r.members, r.served
+	served := r.served
 	r.mu.Unlock()
 
 	// The pod's labels and services may have changed since it got its requests, but its namespace has not.
@@ -46,13 +47,11 @@ func (r *Requests) Await(ctx context.Context, podID string) {
 		return
 	}
 
-	awaitOthers := syncs.Start(slices.Collect(maps.Keys(members)), syncs.All, func(name string) {
-		if id := members[name]; name != r.self && r.answers(name, id) {
-			r.awaitAt(ctx, name, id, podID)
-		}
-	})
-	_ = r.AwaitHere(ctx, podID) // fails only with the context
-	awaitOthers()
+	var here sync.WaitGroup
+	here.Go(func() { _ = r.AwaitHere(ctx, podID) }) // fails only with the context
+	ask := func(ctx context.Context, id crdt.MachineID) error { return r.ask(ctx, id, podID) }
+	_ = r.callOthers(ctx, ask) // no failure may hold up the stop
+	here.Wait()
 }
 
 // AwaitHere is like Await, for the sites of this machine. It returns the context's error if that ends first.
@@ -73,19 +72,38 @@ func (r *Requests) AwaitAllHere(ctx context.Context) error {
 	return r.sites.AwaitRequests(ctx, addressesOf(r.directory, keys))
 }
 
-// awaitAt waits for another machine for as long as that answers.
-func (r *Requests) awaitAt(ctx context.Context, name string, id crdt.MachineID, podID string) {
+// machineCall is a call of another machine.
+type machineCall func(context.Context, crdt.MachineID) error
+
+// callOthers calls all other machines that answer, and returns their errors.
+func (r *Requests) callOthers(ctx context.Context, call machineCall) error {
+	r.mu.Lock()
+	members := r.members
+	r.mu.Unlock()
+
+	errs := syncs.Map(slices.Collect(maps.Keys(members)), syncs.All, func(name string) error {
+		if name == r.self || !r.answers(name, members[name]) {
+			return nil
+		}
+		return r.callWhileItAnswers(ctx, name, members[name], call)
+	})
+	return errors.Join(errs...)
+}
+
+// callWhileItAnswers cancels a call when its machine stops answering.
+func (r *Requests) callWhileItAnswers(ctx context.Context, name string, id crdt.MachineID, call machineCall) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	var call sync.WaitGroup
-	call.Go(func() {
+	var calling sync.WaitGroup
+	calling.Go(func() {
 		defer cancel()
-		_ = r.ask(ctx, id, podID) // no failure may hold up the stop
+		err = call(ctx, id)
 	})
 
 	for syncs.After(ctx, watchEvery) && r.answers(name, id) {
 	}
 	cancel()
-	call.Wait()
+	calling.Wait()
+	return err
 }
 
 func (r *Requests) answers(name string, id crdt.MachineID) bool {

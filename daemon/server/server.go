@@ -109,7 +109,9 @@ type Config struct {
 	// Traffic and Accesses hold the recent requests of this machine's sites.
 	Traffic  *traffic.Recorder
 	Accesses *traffic.AccessLog
-	// AwaitRequests returns when the requests that those sites have open at a pod have ended. Optional.
+	// ConfirmDrain returns when this machine's services send no new connections to a pod. Optional.
+	ConfirmDrain func(ctx context.Context, podID string, progress uint64) error
+	// AwaitRequests returns when the requests that its sites have open at a pod have ended. Optional.
 	AwaitRequests func(ctx context.Context, podID string) error
 	// EnforceMaintenance returns when those sites follow the core's state, and have evicted the visitors that a maintenance excludes.
 	EnforceMaintenance func(context.Context) error

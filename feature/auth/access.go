@@ -101,6 +101,7 @@ var table = map[string]rule{
 	"AwaitMaintenance": trusted("confirming a maintenance on another machine", Change, named),
 
 	"TakeTurn":      {callers: Manager, action: "taking the turn of a project"},
+	"ConfirmDrain":  machines("confirm that a pod has left its services"),
 	"AwaitRequests": machines("wait for the requests of sites"),
 	"WakePod":       machines("wake a pod for one that depends on it"),
 

@@ -33,7 +33,7 @@ func TestACallWithoutARowIsRefused(t *testing.T) {
 
 func TestAMemberMakesOnlyTheCallsThatItsPodsNeed(t *testing.T) {
 	allowed := slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(call string) bool { return Check(Member, call) != nil })
-	want := []string{"AwaitRequests", "ExportRelease", "ExportSecret", "Images", "Observe", "SendVolume", "WakePod"}
+	want := []string{"AwaitRequests", "ConfirmDrain", "ExportRelease", "ExportSecret", "Images", "Observe", "SendVolume", "WakePod"}
 	if !slices.Equal(allowed, want) {
 		t.Errorf("a member may call %v", allowed)
 	}

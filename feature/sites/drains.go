@@ -106,6 +106,7 @@ func (s *Server) ends(pod []netip.Addr) []<-chan struct{} {
 // runningDrains is the process's end of the drains.
 type runningDrains struct {
 	ends    func(pod []netip.Addr) []<-chan struct{} // see [Server.ends]
+	release func(pod []netip.Addr)                   // closes the idle connections, so that the pod's machine sees which clients remain
 	changed func()                                   // called when a drain has finished
 	// cancels has an entry for each drain of the last order. Only set uses it.
 	cancels map[uint64]context.CancelFunc
@@ -127,15 +128,16 @@ func (d *runningDrains) set(ctx context.Context, pods map[uint64][]netip.Addr) {
 		if d.cancels[id] == nil {
 			waiting, cancel := context.WithCancel(ctx)
 			d.cancels[id] = cancel
-			go d.await(waiting, id, d.ends(pod))
+			go d.await(waiting, id, pod, d.ends(pod))
 		}
 	}
 }
 
-func (d *runningDrains) await(ctx context.Context, id uint64, ends []<-chan struct{}) {
+func (d *runningDrains) await(ctx context.Context, id uint64, pod []netip.Addr, ends []<-chan struct{}) {
 	if !awaitAll(ctx, ends) {
 		return
 	}
+	d.release(pod)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

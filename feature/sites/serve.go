@@ -73,7 +73,9 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	drains := &runningDrains{ends: s.ends, changed: s.cfg.Changed, cancels: map[uint64]context.CancelFunc{}}
+	drains := &runningDrains{
+		ends: s.ends, release: s.handler.client.CloseIdle, changed: s.cfg.Changed, cancels: map[uint64]context.CancelFunc{},
+	}
 	// These two can block on the peer's pipes. They end with the process.
 	go s.tell(ctx, out, changed, drains)
 	go func() {

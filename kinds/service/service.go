@@ -30,8 +30,8 @@ var table = api.Table{
 	Columns: []string{"status.address", "status.external"},
 	Doc: "A Service gives the ready pods with certain labels one name: NAME.NAMESPACE.svc.cluster. " +
 		"It can also have a stable IPv6 address, whose connections are distributed over these pods. A pod leaves the service " +
-		"a second before a change stops it. The pods of a machine that has not answered for 2.5s get connections only if no " +
-		"others can, until 6s after it answers again.",
+		"before a change stops it, and its open connections get a second. The pods of a machine that has not answered " +
+		"for 2.5s get connections only if no others can, until 6s after it answers again.",
 	Fields: []api.Field{
 		{Path: "spec.select.*", Type: api.TypeString,
 			Doc: "The value that this label must have on a pod of the service. All labels must match."},

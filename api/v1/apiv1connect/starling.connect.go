@@ -120,6 +120,8 @@ const (
 	StarlingTakeTurnProcedure = "/starling.v1.Starling/TakeTurn"
 	// StarlingObserveProcedure is the fully-qualified name of the Starling's Observe RPC.
 	StarlingObserveProcedure = "/starling.v1.Starling/Observe"
+	// StarlingConfirmDrainProcedure is the fully-qualified name of the Starling's ConfirmDrain RPC.
+	StarlingConfirmDrainProcedure = "/starling.v1.Starling/ConfirmDrain"
 	// StarlingAwaitRequestsProcedure is the fully-qualified name of the Starling's AwaitRequests RPC.
 	StarlingAwaitRequestsProcedure = "/starling.v1.Starling/AwaitRequests"
 	// StarlingAwaitMaintenanceProcedure is the fully-qualified name of the Starling's AwaitMaintenance
@@ -246,6 +248,8 @@ type StarlingClient interface {
 	TakeTurn(context.Context) (*connect.BidiStreamForClientSimple[v1.Turn, v1.Turn], error)
 	// Observe exchanges what two members have observed on their machines.
 	Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error)
+	// ConfirmDrain returns when this machine's services send no new connections to a pod. The pod's machine calls it before a stop.
+	ConfirmDrain(context.Context, *v1.ConfirmDrainRequest) (*v1.ConfirmDrainResponse, error)
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
 	// The pod's machine calls it before it sends the stop signal.
 	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
@@ -560,6 +564,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Observe")),
 			connect.WithClientOptions(opts...),
 		),
+		confirmDrain: connect.NewClient[v1.ConfirmDrainRequest, v1.ConfirmDrainResponse](
+			httpClient,
+			baseURL+StarlingConfirmDrainProcedure,
+			connect.WithSchema(starlingMethods.ByName("ConfirmDrain")),
+			connect.WithClientOptions(opts...),
+		),
 		awaitRequests: connect.NewClient[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse](
 			httpClient,
 			baseURL+StarlingAwaitRequestsProcedure,
@@ -750,6 +760,7 @@ type starlingClient struct {
 	doctor           *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
 	takeTurn         *connect.Client[v1.Turn, v1.Turn]
 	observe          *connect.Client[v1.ObserveRequest, v1.Observations]
+	confirmDrain     *connect.Client[v1.ConfirmDrainRequest, v1.ConfirmDrainResponse]
 	awaitRequests    *connect.Client[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse]
 	awaitMaintenance *connect.Client[v1.AwaitMaintenanceRequest, v1.AwaitMaintenanceResponse]
 	wakePod          *connect.Client[v1.WakePodRequest, v1.WakePodResponse]
@@ -1101,6 +1112,15 @@ func (c *starlingClient) Observe(ctx context.Context, req *v1.ObserveRequest) (*
 	return nil, err
 }
 
+// ConfirmDrain calls starling.v1.Starling.ConfirmDrain.
+func (c *starlingClient) ConfirmDrain(ctx context.Context, req *v1.ConfirmDrainRequest) (*v1.ConfirmDrainResponse, error) {
+	response, err := c.confirmDrain.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // AwaitRequests calls starling.v1.Starling.AwaitRequests.
 func (c *starlingClient) AwaitRequests(ctx context.Context, req *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error) {
 	response, err := c.awaitRequests.CallUnary(ctx, connect.NewRequest(req))
@@ -1368,6 +1388,8 @@ type StarlingHandler interface {
 	TakeTurn(context.Context, *connect.BidiStream[v1.Turn, v1.Turn]) error
 	// Observe exchanges what two members have observed on their machines.
 	Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error)
+	// ConfirmDrain returns when this machine's services send no new connections to a pod. The pod's machine calls it before a stop.
+	ConfirmDrain(context.Context, *v1.ConfirmDrainRequest) (*v1.ConfirmDrainResponse, error)
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
 	// The pod's machine calls it before it sends the stop signal.
 	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
@@ -1678,6 +1700,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Observe")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingConfirmDrainHandler := connect.NewUnaryHandlerSimple(
+		StarlingConfirmDrainProcedure,
+		svc.ConfirmDrain,
+		connect.WithSchema(starlingMethods.ByName("ConfirmDrain")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingAwaitRequestsHandler := connect.NewUnaryHandlerSimple(
 		StarlingAwaitRequestsProcedure,
 		svc.AwaitRequests,
@@ -1906,6 +1934,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingTakeTurnHandler.ServeHTTP(w, r)
 		case StarlingObserveProcedure:
 			starlingObserveHandler.ServeHTTP(w, r)
+		case StarlingConfirmDrainProcedure:
+			starlingConfirmDrainHandler.ServeHTTP(w, r)
 		case StarlingAwaitRequestsProcedure:
 			starlingAwaitRequestsHandler.ServeHTTP(w, r)
 		case StarlingAwaitMaintenanceProcedure:
@@ -2125,6 +2155,10 @@ func (UnimplementedStarlingHandler) TakeTurn(context.Context, *connect.BidiStrea
 
 func (UnimplementedStarlingHandler) Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Observe is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) ConfirmDrain(context.Context, *v1.ConfirmDrainRequest) (*v1.ConfirmDrainResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ConfirmDrain is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error) {
