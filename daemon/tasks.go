@@ -83,7 +83,8 @@ func (d *Daemon) podTasks() []Task {
 		Store: stored, Needed: images.WithStandby(d.pods.NeededImages, d.puller.StandbyImages), Log: log,
 	})
 	standby := images.NewStandby(images.StandbyConfig{
-		Store: images.Store{Images: stored, Puller: &d.puller, Needed: d.pods.NeededImagesExcept}, Wanted: d.puller.StandbyImages, Log: log,
+		Store: images.Store{Images: stored, Puller: &d.puller, Needed: d.pods.NeededImagesExcept}, Wanted: d.puller.StandbyImages,
+		Turned: d.core.Turned, Log: log,
 	})
 	replicator := images.NewReplicator(images.ReplicatorConfig{
 		Store: stored, Needed: d.pods.NeededImages, Members: d.mesh.ImageMembers, Log: log,
@@ -94,7 +95,7 @@ func (d *Daemon) podTasks() []Task {
 		named("runtime", d.pressure.Run),
 		named("images", collector.Run),
 		named("copies of images", replicator.Run),
-		named("images for failovers", standby.Run),
+		named("images in advance", standby.Run),
 		named("settings", sources.SettingsWatcher{Core: d.core, List: []sources.Setting{d.puller.Setting(), shippingSetting(d.shipper)}}.Run),
 		named("log shipping", d.shipper.Run),
 		named("volumes", d.volumes.Run),

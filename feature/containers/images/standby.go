@@ -14,7 +14,9 @@ import (
 )
 
 const (
-	// standbyRound is the shortest pause between two looks at the pods. A look takes at most a standbyShare-th of the time.
+	// standbyPause is the shortest pause between two looks at the pods, and standbyRound the usual one. A look takes at most a
+	// standbyShare-th of the time.
+	standbyPause = 250 * time.Millisecond
 	standbyRound = 5 * time.Second
 	standbyShare = 100
 	// standbyRetry is the pause after a failed fetch. A registry is spared for longer; see prefetchRetry.
@@ -43,11 +45,13 @@ type StandbyConfig struct {
 	Store StandbyStore
 	// Wanted is [Puller.StandbyImages].
 	Wanted func(context.Context) ([]string, error)
+	// Turned returns a channel that is closed when the wanted images may have changed.
+	Turned func() <-chan struct{}
 	Log    *slog.Logger
 }
 
-// Standby fetches the images of the pods that this machine would take in a failover. It fetches one at a time, gives way to all other
-// downloads, and removes the images when the disk is nearly full.
+// Standby fetches the images that this machine would need for a failover, or is about to need for a rollout. It fetches one at a time,
+// gives way to all other downloads, and removes the images when the disk is nearly full.
 type Standby struct {
 	cfg StandbyConfig
 	// due has the time of the next fetch of each image that was wanted within imageHold.
@@ -69,10 +73,12 @@ func NewStandby(cfg StandbyConfig) *Standby {
 
 // Run follows the wanted images. Failures are only logged, because later rounds try again.
 func (s *Standby) Run(ctx context.Context) error {
-	for pause := standbyRound; syncs.Tick(ctx, pause); {
+	turned, pause := s.cfg.Turned(), standbyPause
+	for awaitLook(ctx, turned, pause) {
+		turned = s.cfg.Turned()
 		began := time.Now()
 		wanted, err := s.cfg.Wanted(ctx)
-		pause = max(standbyRound, standbyShare*time.Since(began))
+		pause = max(standbyPause, standbyShare*time.Since(began))
 		if err != nil {
 			continue // the core has stopped
 		}
@@ -89,6 +95,18 @@ func (s *Standby) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitLook waits for a turn or the next round, and at least for a pause. It returns false if the context ends first.
+func awaitLook(ctx context.Context, turned <-chan struct{}, pause time.Duration) bool {
+	earliest := time.Now().Add(pause)
+	select {
+	case <-ctx.Done():
+		return false
+	case <-turned:
+	case <-syncs.AtTick(standbyRound):
+	}
+	return syncs.After(ctx, time.Until(earliest))
 }
 
 // fetch gets an image if that is due and there is room. If the room runs out, it drops that image and keeps the other known ones.
@@ -141,11 +159,11 @@ func (s *Standby) download(ctx context.Context, ref string, room pressure.Room) 
 
 // drop removes an image whose fetch has reduced the room from before to least, and backs off.
 func (s *Standby) drop(ctx context.Context, ref string, known []string, before, least pressure.Room) {
-	s.cfg.Log.Warn("the disk has no room for an image for a failover", "image", ref)
+	s.cfg.Log.Warn("the disk has no room for an image that is fetched in advance", "image", ref)
 	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == ref })
 	err := s.cfg.Store.Evict(ctx, digestsOf([]string{ref}), others)
 	if err != nil {
-		s.cfg.Log.Warn("can't remove an image for a failover", "image", ref, "error", err)
+		s.cfg.Log.Warn("can't remove an image that is fetched in advance", "image", ref, "error", err)
 	}
 
 	after, err := s.cfg.Store.Room(ctx)
@@ -172,9 +190,9 @@ func (s *Standby) note(ref string, err error) {
 	switch {
 	case isRepeated:
 	case err != nil:
-		s.cfg.Log.Warn("can't get an image for a failover; trying again", "image", ref, "error", err)
+		s.cfg.Log.Warn("can't get an image in advance; trying again", "image", ref, "error", err)
 	default:
-		s.cfg.Log.Info("an image is ready for a failover", "image", ref)
+		s.cfg.Log.Info("an image was fetched in advance", "image", ref)
 	}
 }
 
@@ -201,10 +219,10 @@ func (s *Standby) relieve(ctx context.Context, refs []string) {
 	}
 
 	if err := s.cfg.Store.Evict(ctx, digestsOf(refs), nil); err != nil {
-		s.cfg.Log.Warn("can't remove the images for failovers from a full disk", "error", err)
+		s.cfg.Log.Warn("can't remove the images that were fetched in advance from a full disk", "error", err)
 		return
 	}
-	s.cfg.Log.Warn("the disk is nearly full, so this machine keeps no images for failovers")
+	s.cfg.Log.Warn("the disk is nearly full, so this machine fetches no images in advance")
 	s.evicted = true
 	clear(s.due)
 }
@@ -232,7 +250,7 @@ func WithStandby(need imagestore.Need, wanted func(context.Context) ([]string, e
 
 		refs, err := wanted(ctx)
 		for _, ref := range refs {
-			needed.Refs[ref] = append(needed.Refs[ref], "a failover")
+			needed.Refs[ref] = append(needed.Refs[ref], "a failover or a rollout")
 		}
 		return needed, err
 	}

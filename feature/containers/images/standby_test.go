@@ -35,7 +35,9 @@ func startStandby(t *testing.T, free uint64, wanted ...string) *standbyMachine {
 		return refs, nil
 	}
 	go func() {
-		_ = NewStandby(StandbyConfig{Store: m, Wanted: list, Log: slog.New(slog.DiscardHandler)}).Run(t.Context()) // it never fails
+		never := func() <-chan struct{} { return nil }
+		cfg := StandbyConfig{Store: m, Wanted: list, Turned: never, Log: slog.New(slog.DiscardHandler)}
+		_ = NewStandby(cfg).Run(t.Context()) // it never fails
 	}()
 	return m
 }

@@ -35,10 +35,14 @@ var byUrgency = lifecycle.Index{Name: "quick replacement", Terms: func(o *lifecy
 	return nil
 }}
 
-// StandbyImages returns the images of the pods that this machine would take if theirs were lost.
+// StandbyImages returns the images of the pods that this machine would take if theirs were lost, and those that
+// rollouts are about to give its own pods.
 func (p *Puller) StandbyImages(ctx context.Context) (refs []string, err error) {
 	var pods []api.Key
-	err = p.Core.Query(ctx, func(c *peer.Core) { pods = urgentPods(c.Cluster(nil), c.Self().Name) })
+	err = p.Core.Query(ctx, func(c *peer.Core) {
+		pods = urgentPods(c.Cluster(nil), c.Self().Name)
+		refs = upcomingImages(c.Cluster(nil), c.Here())
+	})
 	if err != nil {
 		return nil, err
 	}
