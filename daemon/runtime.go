@@ -84,7 +84,7 @@ func (d *Daemon) newProberAndSleeper() (prober *probes.Prober, sleeper *sleep.Sl
 	prober = probes.New(probes.Config{
 		Core: d.core, Dial: d.podDialer().DialQuietly, Exec: d.runtime.Exec, Condemn: d.runtime.Condemn,
 		Runtime: d.facts.Runtime, Declared: d.runtime.Declared, Mask: d.masks().Of, Log: d.cfg.Logger.With("part", "probes"),
-		Freezes: d.leases.Freezes,
+		Freezes: d.leases.Freezes, OpenPorts: d.podDialer().OpenPorts,
 		Sleep: func(podID string, sidecars bool) probes.Sleep {
 			state := sleeper.State(podID)
 			return probes.Sleep{Unknown: !state.Found, Stopped: !state.Runs(sidecars), Wakes: state.Wakes}

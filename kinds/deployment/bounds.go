@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/internal/codec"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -32,6 +33,9 @@ func boundsOf(s state, t *templates) bounds {
 // bounds returns the bounds that the spec asks for, as far as the machines allow a surge. If noSurge is true, no surge pod can work.
 func (r reads) bounds(noSurge bool) bounds {
 	b := bounds{replicas: r.replicas(), surge: int(r.Spec.Surge()), unavailable: int(r.Spec.Unavailable())}
+	if !r.Spec.HasSurge() { // only outside of the step, whose reads have the default
+		b.surge = int(defaultSurge(api.Fields(r.Spec), b.replicas))
+	}
 	if noSurge || r.Spec.PerMachine() || r.Machines.NoSpare != "" {
 		b.surge, b.unavailable = 0, max(b.unavailable, 1)+r.Machines.Silent.Value
 	}
@@ -86,10 +90,34 @@ func pace(f api.Fields) string {
 		return "no pod changes while the rollout is paused"
 	case r.Percent < 100:
 		return fmt.Sprintf("the rollout stops at %d%%", r.Percent)
-	case r.Machines.NoSpare != "" && r.Spec.Surge() > 0 && !noSurge:
+	case r.Machines.NoSpare != "" && r.Spec[fieldSurge] != "0" && !noSurge:
 		return fmt.Sprintf("%d at a time may be unavailable; with %s, no machine is left for the surge", b.unavailable, r.Machines.NoSpare)
 	case b.surge == 0:
 		return fmt.Sprintf("%d at a time may be unavailable", b.unavailable)
 	}
 	return fmt.Sprintf("%d more may run meanwhile, and %d may be unavailable", b.surge, b.unavailable)
+}
+
+const fieldSurge = "spec.surge"
+
+// defaultSurge returns the surge of a deployment that states none. Pods with volumes share one machine, and so get only one more.
+func defaultSurge(template api.Fields, replicas int) int64 {
+	if pod.HasVolumes(template) {
+		return 1
+	}
+	return int64(max((replicas+3)/4, 1))
+}
+
+// surgeOf returns the surge of a deployment with some replicas. The default is 1 while a machine runs a release with that default,
+// since the two would otherwise disagree on whether the step is done.
+func surgeOf(f api.Fields, replicas int, c lifecycle.Cluster) int64 {
+	if f.Has(fieldSurge) {
+		return f.Int(fieldSurge)
+	}
+
+	surge := defaultSurge(f, replicas)
+	if surge > 1 && level.Behind(c, level.Privacy) != "" {
+		return 1
+	}
+	return surge
 }

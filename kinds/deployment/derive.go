@@ -222,7 +222,8 @@ func (d deriver) noSpare(replicas int) string {
 // scaledReplicas returns the number of pods that spec.scale or the loop of spec.scaling has set, or "".
 func (d deriver) scaledReplicas(displaced bool) codec.Raw {
 	if scale, ok := ScaleOf(d.object.Fields); ok {
-		return codec.Raw(api.Int(scaled(scale, d.last, d.pods, d.spec.Surge(), displaced)))
+		surge := surgeOf(d.object.Fields, d.last.Replicas.Value, d.cluster)
+		return codec.Raw(api.Int(scaled(scale, d.last, d.pods, surge, displaced)))
 	}
 	if loop := d.spec.Scaling(); loop != "" {
 		n, _ := d.object.Field(api.Child(api.LoopStatus(loop), "replicas"))

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pod/podset"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack/service"
 )
 
 // podStates returns the state of each pod, by slot. machines are those of spec.perMachine.
@@ -23,6 +24,8 @@ func (d deriver) podStates(r revisions, machines map[int]string, hasMoves bool) 
 	}
 	watchesProofs, watchesStarts := d.watchesProofs(), d.isRollingOut(r, templates) || hasMoves
 	hasSurge := len(d.pods) > d.last.Replicas.Value
+	openings := d.openings()
+	usualPorts := service.UsualPorts(openings)
 
 	states := make(map[int]podState, len(d.pods))
 	for i, child := range d.pods {
@@ -42,18 +45,29 @@ func (d deriver) podStates(r revisions, machines map[int]string, hasMoves bool) 
 			s.Trouble = troubleOf(child, c)
 		}
 		s.SkipsJob = r.AwaitedJob != "" && skipsJob(child, r.Newest)
-		s.JustStarted = watchesStarts && child.Ready && awaitWarmUp(p, c)
+		isProven := d.last.Proofs.Value.has(s.Template)
+		needsUptime := watchesStarts && !(isProven && hasWarmedUp(p, openings[i]))
+		s.JustStarted = child.Ready && (openings[i].Lacks(usualPorts) || (needsUptime && awaitWarmUp(p, c)))
 		if hasMoves {
 			s.departure, s.Unplaceable = departureOf(child, d.last.Turns[index], c)
 		}
 		if watchesProofs {
-			s.Proving = child.Ready && !d.last.Proofs.Value.has(s.Template) && (awaitWarmUp(p, c) || !pod.PassedProbes(p))
+			s.Proving = child.Ready && !isProven && (awaitWarmUp(p, c) || !pod.PassedProbes(p))
 			s.Unplaceable = s.Unplaceable || (hasSurge && child.Trouble.Step == "schedule")
 			s.KeepsFailing = hasSurge && keepsFailing(child, c)
 		}
 		states[index] = s
 	}
 	return states
+}
+
+// openings returns the state of each pod's ports.
+func (d deriver) openings() []service.Opening {
+	list := make([]service.Opening, len(d.pods))
+	for i, p := range d.pods {
+		list[i] = pod.Opening(p.Object)
+	}
+	return list
 }
 
 // templates returns the template of each pod.

@@ -66,7 +66,12 @@ func pods() lifecycle.Loop {
 // deriveFields implements [lifecycle.Kind.Derive].
 func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	children := currentPods(o, c)
-	flat := codec.Encode(derive(o, children, c))
+	d := derive(o, children, c)
+	flat := codec.Encode(d)
+	if !o.Fields.Has(fieldSurge) {
+		replicas := reads{Spec: fields.DeploymentSpec(o.Fields), derived: d}.replicas()
+		flat[fieldSurge] = api.Int(surgeOf(o.Fields, replicas, c))
+	}
 	alias.DeriveSlots(o, children, flat)
 	return flat
 }

@@ -77,6 +77,7 @@ func detailsOf(p *lifecycle.Object, serving bool, c lifecycle.Cluster) podDetail
 		Digests:   maps.Collect(fields.PodStatus(image.Outputs).Images().All()),
 		Untrusted: image.Untrusted,
 		Unsteady:  serving && (!warmUpEnd(p, c.Now()).IsZero() || !pod.PassedProbes(p)),
+		Crashed:   hasCrashed(p),
 		Absent:    isAbsent(p, c),
 	}
 
@@ -87,9 +88,6 @@ func detailsOf(p *lifecycle.Object, serving bool, c lifecycle.Cluster) podDetail
 		}
 	}
 
-	for _, container := range containersOf(p).All() {
-		d.Crashed = d.Crashed || container.Restarts() > 0
-	}
 	d.LocalFault = slices.ContainsFunc([]string{"schedule", "admit", "storage", "network"}, func(step string) bool {
 		return p.Results[step].Phase == lifecycle.PhaseFailed
 	})

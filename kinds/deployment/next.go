@@ -2,7 +2,7 @@ package deployment
 
 import "slices"
 
-// A pod leaves its services a second before it stops, and a pod that warms up holds up the rollout for a second. The two waits overlap:
+// A pod that is in use leaves its services a second before it stops, and a pod that warms up holds up the rollout. The two waits overlap:
 // the status names the pods that are next, and services already prefer the others. Nothing else happens to these pods, so the next
 // decision brings them back if the new one fails.
 

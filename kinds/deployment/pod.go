@@ -1,13 +1,13 @@
 package deployment
 
 import (
-	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/fields"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack/service"
 )
 
 // This file reads the objects of pods, for the derived fields, the lookups and the findings.
@@ -53,7 +53,7 @@ func warmUpEnd(p *lifecycle.Object, now time.Time) (end time.Time) {
 		if container.Restarts() > 0 {
 			uptime = minUptimeAgain
 		}
-		if now.Sub(started).Abs() >= uptime || slices.ContainsFunc(pod.Probes(p.Fields, name), gatesReadiness) {
+		if now.Sub(started).Abs() >= uptime || pod.HasGate(p.Fields, name) {
 			continue
 		}
 		if at := started.Add(uptime); end.IsZero() || at.Before(end) {
@@ -72,5 +72,16 @@ func awaitWarmUp(p *lifecycle.Object, c lifecycle.Cluster) bool {
 	return !end.IsZero()
 }
 
-// gatesReadiness reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
-func gatesReadiness(p pod.Probe) bool { return p.Name != "liveness" && p.Image == "" }
+// hasWarmedUp reports whether a pod with a proven template needs no more uptime: it has opened a port, and has never failed.
+func hasWarmedUp(p *lifecycle.Object, opening service.Opening) bool {
+	return len(opening.Open) > 0 && !hasCrashed(p)
+}
+
+func hasCrashed(p *lifecycle.Object) bool {
+	for _, container := range containersOf(p).All() {
+		if container.Restarts() > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -34,7 +34,7 @@ type progress struct {
 	Replicas, Serving, Finished int
 	// Extra is the number of pods beyond the replicas.
 	Extra int
-	// Proving is true if a pod has yet to prove its template. AwaitsJob is true if pods are held back while a job has not succeeded.
+	// Proving is true if a pod has yet to show that it stays up. AwaitsJob is true if pods are held back while a job has not succeeded.
 	Proving, AwaitsJob bool
 }
 
@@ -44,7 +44,7 @@ func progressOf(s state, t *templates, goal []hash, paused bool) progress {
 	p.AwaitsJob = !paused && s.Revisions.AwaitedJob != "" && !slices.Equal(unlessHeld(s, t, goal), goal)
 
 	for _, pod := range s.Slots {
-		p.Proving = p.Proving || pod.Proving
+		p.Proving = p.Proving || pod.warmingUp()
 		if pod.Index >= len(goal) {
 			p.Extra++
 			continue
@@ -76,7 +76,7 @@ func (p progress) describe(s state, goal []hash) string {
 	case p.Extra > 0 && moving > 1:
 		return fmt.Sprintf("%d pods are moving to other machines, in turn", moving)
 	case p.Proving:
-		return fmt.Sprintf("%d of %d pods serve, and a changed one has yet to pass its probes and stay up", p.Serving, p.Replicas)
+		return fmt.Sprintf("%d of %d pods serve, and a changed one has yet to pass its probes, open its ports and stay up", p.Serving, p.Replicas)
 	case p.Finished < p.Serving:
 		return fmt.Sprintf("%d of %d pods serve (%d up to date)%s", p.Serving, p.Replicas, p.Finished, describeNewValues(s, goal))
 	case p.Finished < p.Replicas:

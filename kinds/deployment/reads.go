@@ -118,7 +118,8 @@ type podState struct {
 	// SkipsJob is true if an update can't make the pod run a new program before [revisions.AwaitedJob] has succeeded.
 	SkipsJob bool `path:"exempt"`
 
-	// JustStarted is true if the pod is ready only because it has no probe, and started a moment ago. Derived in rollouts and moves.
+	// JustStarted is true if the pod is ready only because it has no probe, and has yet to open a port that the others have
+	// open. In rollouts and moves, it is also true if the pod started a moment ago, unless its template is proven and a port is open.
 	JustStarted bool `path:"young"`
 	// Proving is true if it is ready with an unproven template, but has not passed all its probes, or has just started.
 	Proving bool `path:"proving"`

@@ -22,7 +22,7 @@ func TestWhatADeploymentWaitsFor(t *testing.T) {
 		{"v3, v2, v2", paused, "<nil>"},
 		{"v3, v3 starting, -", unchanged, "1 of 3 pods are ready"},
 		{"v3, v2, v2", unchanged, "3 of 3 pods serve (1 up to date)"},
-		{"v3, v3, v3 proving", unchanged, "3 of 3 pods serve, and a changed one has yet to pass its probes and stay up"},
+		{"v3, v3, v3 proving", unchanged, "3 of 3 pods serve, and a changed one has yet to pass its probes, open its ports and stay up"},
 		{"v3, v3, v3, v3 leaving", unchanged, "1 extra pod is being removed"},
 		{"v3 drained, v3 drained, v3, v3", unchanged, "2 pods are moving to other machines, in turn"},
 		{"v2, v2, v2", migrating, "the pods keep their revision until job/migrate has succeeded"},

@@ -26,6 +26,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Untrusted, p.AliasDistance = o.Results["address"].Untrusted, alias.Distance(o)
 	p.Home, _, _ = Home(o)
 	p.Outdated = !p.Serving && readyOn(o, p.Home)
+	p.Opening = Opening(o)
 	p.Wanted, p.Down = isWanted(o), isDown(o)
 	p.Slot, p.Revision = int(parent.Slot()), parent.Revision()
 	p.Stateless = !HasVolumes(o.Fields) && spec.OnLoss() != LossFailover

@@ -121,7 +121,7 @@ func (f forecast) whyNoStandIn(o *lifecycle.Object) string {
 		return "an additional pod would lack its data"
 	case fields.PodSpec(o.Fields).OnLoss() == LossFailover:
 		return "a pod with onLoss: failover never runs twice"
-	case fields.DeploymentSpec(parent.Fields).Surge() == 0:
+	case parent.Fields["spec.surge"] == "0":
 		return parent.Key.String() + " has surge: 0"
 	}
 

@@ -18,6 +18,8 @@ type Health struct {
 	Undecided time.Duration
 	// Passed is the [ProbesID] of the container's probes, once each of them has passed in this run. Until then it is empty.
 	Passed string
+	// Opening is set only in the report on [AllPorts].
+	Opening OpeningReport
 }
 
 // Prober is the part of the core's view that has the reports of probes. They are local to the

@@ -22,7 +22,7 @@ func TestTheTagsOfPlacementMatchTheTable(t *testing.T) {
 		codec.Check[scheduleReads](table), codec.Check[scheduleOutputs](table, maintenance.FieldParked),
 		codec.Check[admitReads](table), codec.Check[admitOutputs](table, admittedApart),
 		codec.Check[addressReads](table), codec.Check[addressOutputs](table),
-		codec.Check[readyReads](table), codec.Check[readyOutputs](table, fieldPassed),
+		codec.Check[readyReads](table), codec.Check[readyOutputs](table, fieldPassed, fieldOpening),
 		codec.CheckOwned[scheduleOutputs](table, LoopScheduler), codec.CheckOwned[admitOutputs](table, LoopAdmission),
 		codec.CheckOwned[addressOutputs](table, LoopAddress), codec.CheckOwned[readyOutputs](table, LoopReadiness),
 	)

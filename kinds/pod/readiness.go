@@ -33,6 +33,7 @@ type readyOutputs struct {
 	Ready bool `path:"status.ready,always"`
 	// Passed has an entry for each probed container of a ready pod; see [fieldPassed].
 	Passed map[string]string `path:"status.loops.readiness.passed"`
+	openingOutputs
 }
 
 // readiness decides when a pod is ready: it runs, and its probes pass.
@@ -85,7 +86,10 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	if err := r.checkProbes(slices.Sorted(maps.Keys(r.Probed)), reports); err != nil {
 		return notReady(err)
 	}
-	return codec.Encode(readyOutputs{Ready: true, Passed: passedProbes(v, in)}), nil
+
+	out := readyOutputs{Ready: true, Passed: passedProbes(v, in)}
+	out.Opening = recordOpening(v, in)
+	return codec.Encode(out), nil
 }
 
 // notReady returns the result of the step ready for a pod that is not. The reason may be nil, if the pod has ended well.

@@ -7,6 +7,7 @@ type Rank int
 const (
 	Fit      Rank = iota
 	Outdated      // it still serves, but its containers will be replaced
+	Starting      // it counts as ready, but has yet to open a port that the other pods have open
 	Doubtful      // its machine is silent; it may still be reachable, and a service's name must keep an address
 	Unfit         // it gets no connections
 )

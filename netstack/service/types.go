@@ -36,6 +36,8 @@ type Pod struct {
 	// Wanted reports whether it should be ready. Down reports whether its containers have failed or ended, or fail their probes.
 	// A wanted pod that neither serves nor is down is starting, restarting or moving.
 	Wanted, Down bool
+	// Opening has the state of its ports.
+	Opening Opening `json:",omitzero"`
 	// Stateless reports whether it has neither volumes nor a lease, so that it may serve on a silent machine while it is replaced.
 	Stateless bool
 	// Running reports whether its containers run and are not about to stop.

@@ -25,6 +25,8 @@ type Config struct {
 	Core *peer.Driver
 	// Dial opens a connection to a port of a pod on this machine.
 	Dial func(ctx context.Context, podID string, port uint16) (net.Conn, error)
+	// OpenPorts returns the ports at which such a pod can be reached.
+	OpenPorts func(podID string) ([]uint16, error)
 	// Exec runs a command in a container, and returns its exit code.
 	Exec func(ctx context.Context, podID, container string, spec oci.ExecSpec) (uint32, error)
 	// Runtime returns the state of the container runtime, which Exec needs.
@@ -110,28 +112,31 @@ func (p *Prober) Run(ctx context.Context) error {
 
 func (p *Prober) String() string { return "probes" }
 
-func (p *Prober) follow(ctx context.Context, running map[string]context.CancelFunc, wanted map[string]watch, watches *sync.WaitGroup) {
+func (p *Prober) follow(
+	ctx context.Context, running map[string]context.CancelFunc, wanted map[string]func(context.Context), watches *sync.WaitGroup,
+) {
 	for name, cancel := range running {
 		if _, ok := wanted[name]; !ok {
 			cancel()
 			delete(running, name)
 		}
 	}
-	for name, w := range wanted {
+	for name, watch := range wanted {
 		if _, ok := running[name]; ok {
 			continue
 		}
 		one, cancel := context.WithCancel(ctx)
 		running[name] = cancel
-		watches.Go(func() { p.watch(one, w) })
+		watches.Go(func() { watch(one) })
 	}
 }
 
-// wanted lists the containers that run here and have probes.
-func (p *Prober) wanted(ctx context.Context) (map[string]watch, error) {
-	list := map[string]watch{}
+// wanted returns, by name, the watches of the containers that run here and have probes or ports.
+func (p *Prober) wanted(ctx context.Context) (map[string]func(context.Context), error) {
+	list := map[string]func(context.Context){}
 	return list, p.cfg.Core.Query(ctx, func(c *peer.Core) {
 		for _, o := range c.Here() {
+			p.addPortWatch(list, o)
 			for _, w := range watchesOf(o) {
 				sleep := p.cfg.Sleep(o.ID, w.sidecar)
 				if sleep.Stopped {
@@ -139,7 +144,7 @@ func (p *Prober) wanted(ctx context.Context) (map[string]watch, error) {
 				}
 
 				w.wakes = sleep.Wakes
-				list[w.name()] = w
+				list[w.name()] = func(ctx context.Context) { p.watch(ctx, w) }
 			}
 		}
 	})

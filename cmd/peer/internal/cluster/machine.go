@@ -46,7 +46,7 @@ func MachineListCommand(c *command.Parts) *cobra.Command {
 }
 
 const drainHelp = "Move the pods and volumes away, and accept no new ones.\n\n" +
-	"A deployment's pods move in turn, which takes room for one more. Those with volumes, onLoss: failover or surge: 0 are\n" +
+	"A deployment's pods move in turn, which takes room for the surge. Those with volumes, onLoss: failover or surge: 0 are\n" +
 	"down while they move. Pods of a perMachine deployment end at once.\n\n" +
 	"An address from a pool moves at once, which resets its connections. Volumes that fit nowhere stay with their pods, and\n" +
 	"`peer why machine/NAME` says so."
