@@ -146,5 +146,5 @@ func (w *watcher) overdue(ctx context.Context) error {
 			return timeoutError(strings.TrimSpace(late + "\n" + why.GetSentence() + "\n" + why.GetFix()))
 		}
 	}
-	return timeoutError(late + ": the pods must stay ready for " + api.FormatDuration(steady))
+	return timeoutError(late + ": a program without a probe must run for " + api.FormatDuration(steady))
 }

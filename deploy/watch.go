@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	poll = 250 * time.Millisecond
-	// steady is how long all pods have to stay ready. A program without a probe is ready even if it soon exits.
-	steady = 3 * time.Second
+	// poll is the least pause between two looks. The looks take at most a third of the time.
+	poll = 50 * time.Millisecond
+	// transfersEvery is the pause between two reports on the images that are arriving.
+	transfersEvery = time.Second
 	// outage is how long the peer may be unreachable.
 	outage = 30 * time.Second
 )
@@ -35,17 +36,20 @@ type watcher struct {
 	reached   map[string]bool      // earlier states and lines, which are no news
 	outputs   map[string]string    // by workload ID: the last lines of a new pod that has failed
 	progress  time.Time
-	check     PodCheck // optional
+	transfers time.Time // of the last report on them
+	check     PodCheck  // optional
+	uptimes   uptimes
 }
 
 // watch notes the state before a rollout.
 func (s Session) watch(ctx context.Context, workloads []*apiv1.Key) *watcher {
 	w := &watcher{Session: s, workloads: workloads, old: map[string]bool{}, said: map[string]string{}, reached: map[string]bool{}}
-	w.outputs, w.began = map[string]string{}, time.Now()
+	w.outputs, w.began, w.uptimes = map[string]string{}, time.Now(), uptimes{}
 	_, pods, _ := w.read(ctx) // the next call reports the error
 	for _, p := range pods {
 		w.old[revision(p)], w.said[revision(p)] = true, describe(p)
 	}
+	w.uptimes.note(pods, time.Time{})
 	return w
 }
 
@@ -76,15 +80,20 @@ func (w *watcher) read(ctx context.Context) (workloads, pods []*apiv1.ObjectStat
 // follow prints each step until the cluster's verdict ends the rollout. If that has failed, it returns the reason.
 func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 	w.progress = time.Now()
-	for unsteady, heard, round := w.progress, w.progress, 1; syncs.After(ctx, poll); round++ {
+	w.transfers = w.progress
+	unsteady, heard := w.progress, w.progress
+	for pause := poll; syncs.After(ctx, pause); {
+		began := time.Now()
 		workloads, pods, err := w.read(ctx)
 		var v *apiv1.JudgeResponse
 		if err == nil {
-			if w.show(ctx, pods, round%4 == 0) {
+			w.uptimes.note(pods, time.Now())
+			if w.show(ctx, pods) {
 				unsteady = time.Now()
 			}
 			v, err = w.ask(ctx, workloads)
 		}
+		pause = min(max(poll, 2*time.Since(began)), time.Second)
 		if err != nil && time.Since(heard) > outage {
 			return "", api.Errorf(api.NotInForce, "the change is written, but its rollout is not confirmed: %v", client.AsError(err))
 		}
@@ -118,14 +127,15 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 }
 
 // show prints the news of some pods, and reports whether there was any.
-func (w *watcher) show(ctx context.Context, pods []*apiv1.ObjectState, withTransfers bool) (hasNews bool) {
+func (w *watcher) show(ctx context.Context, pods []*apiv1.ObjectState) (hasNews bool) {
 	for _, p := range pods {
 		if w.report(revision(p), describe(p), p.GetObject().GetPhase()) {
 			hasNews = true
 			w.keepOutput(ctx, p)
 		}
 	}
-	if withTransfers {
+	if time.Since(w.transfers) >= transfersEvery {
+		w.transfers = time.Now()
 		for _, i := range w.Peer.Arriving(ctx, pods) {
 			w.report(i.GetMachine()+i.GetName(), text.Transfer(i), text.Transfer(i))
 		}
@@ -136,8 +146,11 @@ func (w *watcher) show(ctx context.Context, pods []*apiv1.ObjectState, withTrans
 // isSteady reports whether pods that run have done so for long enough, or have passed or failed the watcher's check.
 func (w *watcher) isSteady(pods []*apiv1.ObjectState, steadyFor time.Duration) (failed string, isOver bool) {
 	proven, lacking := w.check.all(pods)
-	if lacking == nil {
+	switch {
+	case lacking == nil && w.check != nil:
 		return "", proven || steadyFor > steady
+	case lacking == nil:
+		return "", steadyFor >= spread && w.uptimes.areSteady(pods, time.Now())
 	}
 	w.report("check", lacking.Error(), lacking.Error())
 	return lacking.Error(), time.Since(w.progress) > w.Timeout

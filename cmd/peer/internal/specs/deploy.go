@@ -21,9 +21,10 @@ const deployHelp = "Build the images of a Compose file or a Dockerfile, send the
 	"the digests of its builds. Images are built for the architecture of the machine that answers, and named by digest.\n" +
 	"The cache of buildah 1.28 overlooks a changed argument that only ENV uses; set no_cache: true then.\n" +
 	"--dry-run builds too, so that its plan has the digests, but sends nothing.\n\n" +
-	"The command succeeds when all pods have been ready for three seconds. A Dockerfile with one port and no HEALTHCHECK is\n" +
-	"ready when that port accepts connections. A failed job runs again; scheduled and manual jobs are neither started nor\n" +
-	"awaited. The cluster watches for another minute, also after an interruption, and goes back if a pod fails.\n\n" +
+	"The command succeeds when all pods are ready, and each program without a probe has run for three seconds.\n" +
+	"A Dockerfile with one port and no HEALTHCHECK is ready when that port accepts connections.\n" +
+	"A failed job runs again; scheduled and manual jobs are neither started nor awaited.\n" +
+	"The cluster watches for another minute, also after an interruption, and goes back if a pod fails.\n\n" +
 	"It fails if a container fails three times in a row (for a minute, if several services change), a job fails, or a\n" +
 	"deployment rejects its revision. A missing image may be loaded or pushed until --timeout; `peer compose up` fails\n" +
 	"after three attempts to get it. It exits with 8, and undoes nothing, if another change replaces this one, if a pause\n" +

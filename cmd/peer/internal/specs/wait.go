@@ -13,8 +13,9 @@ import (
 	"starling.dev/starling/deploy"
 )
 
-const waitHelp = `With --wait, return when the objects have converged, and the pods have been ready for three seconds. That includes pods
-that use the files' configs and secrets. If a rollout fails or is rolled back, exit with code 1; if it is paused before
+const waitHelp = `With --wait, return when the objects have converged, and each program without a probe has run for three seconds.
+That includes pods that use the files' configs and secrets.
+If a rollout fails or is rolled back, exit with code 1; if it is paused before
 its first pod, or another change replaces it, with code 8; after --timeout, with code 124. Nothing is undone. A
 deployment can still roll back in the minute that follows.
 An image that is not found in three attempts fails the rollout, unless an unreachable machine may have it.`
