@@ -27,6 +27,8 @@ type options struct {
 	rate      int
 	failReady bool
 	get       string
+
+	listenAfter, answerAfter time.Duration
 }
 
 func main() {
@@ -58,6 +60,8 @@ func parse(args []string) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("hello", flag.ContinueOnError)
 	flags.StringVar(&o.listen, "listen", "[::]:8080", "`address` to serve HTTP on; empty for none")
+	flags.DurationVar(&o.listenAfter, "listen-after", 0, "take this `duration` to start")
+	flags.DurationVar(&o.answerAfter, "answer-after", 0, "take this `duration` for each greeting")
 	flags.IntVar(&o.exitCode, "exit-code", 0, "`code` to exit with after --exit-after")
 	flags.DurationVar(&o.exitAfter, "exit-after", -1, "exit after this `duration`; negative for never")
 	flags.Int64Var(&o.allocate, "allocate", 0, "`bytes` of memory to fill at the start")
@@ -103,6 +107,7 @@ func run(ctx context.Context, o options, out io.Writer) (int, error) {
 	if o.rate > 0 {
 		go count(ctx, o.rate, out)
 	}
+	time.Sleep(o.listenAfter)
 	failed := make(chan error, 1)
 	if o.listen != "" {
 		network := "tcp"
@@ -158,6 +163,7 @@ func handler(o options) http.Handler {
 		if err != nil {
 			host = "an unnamed host"
 		}
+		time.Sleep(o.answerAfter)
 		fmt.Fprintf(w, "%s from %s\n", greeting(), host)
 	})
 	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) {
