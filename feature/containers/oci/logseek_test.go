@@ -158,3 +158,35 @@ func TestAFollowerBeginsBeforeALineThatIsStillUnfinished(t *testing.T) {
 		t.Errorf("got %d lines (%v), want the whole long one", len(got), err)
 	}
 }
+
+func TestARangeHasTheLinesOfASmallStepBackOfTheClock(t *testing.T) {
+	dir, now := t.TempDir(), 0
+	w := newLogWriter(dir, 1, LogLimits{}.withDefaults(), func() time.Time { return second(now) })
+	for _, now = range slices.Concat(secondsFrom(0, 500), secondsFrom(498, 500)) {
+		w.write(codeStdout, []byte("line\n"), false)
+	}
+	w.end()
+
+	for from := 496; from <= 501; from++ {
+		want := 1
+		if from == 498 || from == 499 {
+			want = 2
+		}
+		if got := selected(t, dir, LogOptions{Since: second(from), Until: second(from + 1)}); len(got) != want {
+			t.Errorf("second %d has %d lines, want %d", from, len(got), want)
+		}
+	}
+}
+
+func TestATailHasAllOfALongLineThatMuchOtherOutputHasInterrupted(t *testing.T) {
+	dir, long := t.TempDir(), strings.Repeat("y", 2*maxLogLine)
+	w := newLogWriter(dir, 1, LogLimits{}.withDefaults(), time.Now)
+	rest := w.write(codeStdout, []byte(long), false)
+	w.write(codeStderr, []byte(strings.Repeat("noise\n", 20_000)), false)
+	w.write(codeStdout, rest, true)
+	w.end()
+
+	if got := selected(t, dir, LogOptions{Tail: 1}); len(got) != 1 || got[0].Text != long {
+		t.Errorf("got %d lines, %.20v; want the whole long one", len(got), got)
+	}
+}

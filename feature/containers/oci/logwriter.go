@@ -22,6 +22,10 @@ type logWriter struct {
 	file *os.File // nil if it could not be opened
 	part segment  // the open segment, with its size
 	lost int      // lines
+	// last is the time of the latest line, by the wall clock.
+	last time.Time
+	// unfinished has the streams that are within a long line, each with the bytes that the other has written since its last part.
+	unfinished map[byte]int
 }
 
 // lineBuffers holds the *[]byte in which writers format lines, so that an idle container has none.
@@ -30,7 +34,7 @@ var lineBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // newLogWriter opens the run's next segment at once, so that the run exists in the log
 // before its first line. If that fails, each write tries again.
 func newLogWriter(dir string, run uint64, limits LogLimits, now func() time.Time) *logWriter {
-	w := &logWriter{dir: dir, limits: limits, now: now, part: segment{Run: run}}
+	w := &logWriter{dir: dir, limits: limits, now: now, part: segment{Run: run}, unfinished: map[byte]int{}}
 	list, _ := segments(dir)
 	for _, s := range list {
 		if s.Run == run {
@@ -71,12 +75,12 @@ func (w *logWriter) write(stream byte, output []byte, final bool) (rest []byte) 
 		if !ok {
 			break
 		}
-		buffer = appendLogLine(buffer, at, stream, partial, text)
+		buffer = w.appendLine(buffer, at, stream, partial, text)
 		output = left
 		lines++
 	}
 	if final && len(output) > 0 {
-		buffer = appendLogLine(buffer, at, stream, false, output)
+		buffer = w.appendLine(buffer, at, stream, false, output)
 		output = nil
 		lines++
 	}
@@ -85,11 +89,30 @@ func (w *logWriter) write(stream byte, output []byte, final bool) (rest []byte) 
 	return output
 }
 
+// appendLine appends a line or a part. If the other stream is within a long line, an empty part repeats that often enough for a reader
+// that looks back only by [lookBack].
+func (w *logWriter) appendLine(buffer []byte, at time.Time, stream byte, partial bool, text []byte) []byte {
+	delete(w.unfinished, stream)
+	for other, distance := range w.unfinished {
+		if distance > lookBack/2 {
+			buffer = appendLogLine(buffer, at, other, true, nil)
+			distance = 0
+		}
+		w.unfinished[other] = distance + logHeader + len(text) + 1
+	}
+
+	if partial {
+		w.unfinished[stream] = 0
+	}
+	return appendLogLine(buffer, at, stream, partial, text)
+}
+
 // end writes the run's closing line and closes the segment.
 func (w *logWriter) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.flush(appendLogLine(nil, w.now(), codeEnd, false, nil), w.now(), 0)
+	at := w.now()
+	w.flush(appendLogLine(nil, at, codeEnd, false, nil), at, 0)
 	if w.file != nil {
 		w.file.Close()
 	}
@@ -105,15 +128,21 @@ func (w *logWriter) flush(buffer []byte, at time.Time, lines int) {
 		note := fmt.Sprintf("[%d lines of output were lost: the log could not be written]", w.lost)
 		buffer = append(appendLogLine(nil, at, codeStderr, false, []byte(note)), buffer...)
 	}
-	if err := w.append(buffer); err != nil {
+
+	at = at.Round(0)
+	steppedBack := at.Before(w.last)
+	w.last = at
+	if err := w.append(buffer, steppedBack); err != nil {
 		w.lost += lines
 		return
 	}
 	w.lost = 0
 }
 
-func (w *logWriter) append(buffer []byte) error {
-	if w.file == nil || (w.part.Size > 0 && w.part.Size+int64(len(buffer)) > w.limits.SegmentBytes) {
+// append begins another segment if the open one is full, or if the clock has stepped back, since readers bisect a segment by time.
+func (w *logWriter) append(buffer []byte, steppedBack bool) error {
+	isFull := w.part.Size+int64(len(buffer)) > w.limits.SegmentBytes
+	if w.file == nil || (w.part.Size > 0 && (isFull || steppedBack)) {
 		if err := w.next(); err != nil && w.file == nil {
 			return err
 		}
