@@ -81,7 +81,7 @@ func judgePods(s state, newest hash, trial trial, deadline, now time.Time) trial
 		fails := p.Trouble.Message != ""
 
 		switch {
-		case p.Template != newest || p.leaving() || p.works():
+		case p.Template != newest || p.leaving() || p.works() || exceedsRoom(s, p):
 		case p.Trouble.CrashLoop, fails && isWatched && !now.Before(deadline):
 			return trial.fail(p.Trouble.Message, s.Revisions.Newest)
 		case isWatched: // also if another pod has begun to fail since
@@ -91,6 +91,15 @@ func judgePods(s state, newest hash, trial trial, deadline, now time.Time) trial
 		}
 	}
 	return trial
+}
+
+// exceedsRoom reports whether a surge pod has no machine, while another with its template has one. The rollout goes on with that one.
+func exceedsRoom(s state, p slot) bool {
+	replicas := s.replicas()
+	fits := func(other slot) bool {
+		return other.Index >= replicas && other.Template == p.Template && !other.Unplaceable
+	}
+	return p.Index >= replicas && p.Unplaceable && slices.ContainsFunc(s.Slots, fits)
 }
 
 // fail returns the trial after its failure. That rejects the revision, unless only its values were on trial.
