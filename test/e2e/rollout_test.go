@@ -92,7 +92,7 @@ func TestNoRequestToAnAddressFailsInARollout(t *testing.T) {
 	}
 }
 
-// Without a probe, a rollout is over before the program exits. The command still waits for that.
+// The program outlives the second that proves its revision, so only the command can catch its exit in time.
 func TestWaitCatchesAnExitAfterAQuickRollout(t *testing.T) {
 	c := share(t)
 	c.remove(t, "deployment/brief")
@@ -103,7 +103,7 @@ func TestWaitCatchesAnExitAfterAQuickRollout(t *testing.T) {
 
 	c.apply(t, 1, "alice", spec("[]"))
 	c.awaitReady(t, 1, "deployment/brief")
-	a := c.ask(t, 1, spec(`[--exit-after, 2500ms, --exit-code, "3"]`), "apply", "-f", "-", "--wait")
+	a := c.ask(t, 1, spec(`[--exit-after, 1500ms, --exit-code, "3"]`), "apply", "-f", "-", "--wait")
 	refuses(t, a, "the rollout failed")
 }
 
