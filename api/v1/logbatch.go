@@ -7,7 +7,7 @@ const maxBatched = 1 << 16
 
 var errBatch = errors.New("a batch of lines is malformed")
 
-// logSource is what the lines of one source in a batch have in common.
+// logSource has the fields that the lines of one source in a batch share.
 type logSource struct {
 	stream, machine, pod, container string
 	resolves                        bool

@@ -90,7 +90,7 @@ func TestADrainEndsWhenAllMachinesHaveConfirmedAndNoClientIsLeft(t *testing.T) {
 		lacksCall        bool
 		want             time.Duration
 	}{
-		"nobody is late":              {address: address, confirms: soon, want: soon},
+		"all confirm soon":            {address: address, confirms: soon, want: soon},
 		"a request is open":           {address: address, confirms: soon, usedBy: 300 * time.Millisecond, want: 300 * time.Millisecond},
 		"a connection stays open":     {address: address, confirms: soon, usedBy: never, want: drainFor},
 		"the name leads to the pod":   {confirms: soon, want: drainFor},

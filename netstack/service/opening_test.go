@@ -16,7 +16,7 @@ func TestAPodGetsNoConnectionsBeforeItHasOpenedTheUsualPorts(t *testing.T) {
 		"a slow starter":             {[]Opening{{Open: http}, {Awaited: http}}, "a"},
 		"all are starting":           {[]Opening{{Awaited: http}, {Awaited: http}}, "ab"},
 		"one port of two is late":    {[]Opening{{Open: both}, {Open: http, Awaited: both[:1]}}, "a"},
-		"a port that nobody opens":   {[]Opening{{Open: http, Closed: both[:1]}, {Open: http, Awaited: both[:1]}}, "ab"},
+		"an unused port":             {[]Opening{{Open: http, Closed: both[:1]}, {Open: http, Awaited: both[:1]}}, "ab"},
 		"a port of the leader alone": {[]Opening{{Open: http}, {Closed: http}, {Awaited: http}}, "abc"},
 		"a pod that is not watched":  {[]Opening{{Open: http}, {}}, "ab"},
 	} {

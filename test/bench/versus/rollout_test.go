@@ -9,7 +9,7 @@ import (
 func TestARolloutEndsWithTheLastReplicaThatStaysOrTheLastOldAnswer(t *testing.T) {
 	old, surge := replica{"web.0", 0}, replica{"web.1", 0}
 	first, second := replica{"web.1", 1e9}, replica{"web.1", 2e9}
-	var nobody replica
+	var none replica
 
 	for name, c := range map[string]struct {
 		answers                       []replica // one a second, from second 0
@@ -17,12 +17,12 @@ func TestARolloutEndsWithTheLastReplicaThatStaysOrTheLastOldAnswer(t *testing.T)
 	}{
 		"the surge stands in for no replica": {[]replica{old, surge, first, surge, first, second, first}, 5, 3, 0},
 		"an old replica answers late":        {[]replica{old, first, second, old, first}, 3, 0, 0},
-		"a request fails afterwards":         {[]replica{old, first, second, nobody, first}, 2, 0, 1},
+		"a request fails afterwards":         {[]replica{old, first, second, none, first}, 2, 0, 1},
 	} {
 		var visits []visit
 		for i, by := range c.answers {
 			visits = append(visits, visit{ended: time.Unix(int64(i), 0), by: by})
-			if by == nobody {
+			if by == none {
 				visits[i].err = io.EOF
 			}
 		}
