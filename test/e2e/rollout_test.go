@@ -5,6 +5,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -121,5 +123,11 @@ func TestMachinesFetchTheImageWhenARolloutBegins(t *testing.T) {
 	apply(helloImage, "[]")
 	c.awaitReady(t, 1, "deployment/fetched")
 	apply(ref, "[--fail-ready]")
-	until(t, "the image on all machines", func() bool { return len(c.heldBy(t, ref)) == machines })
+	for n := 1; n <= machines; n++ {
+		until(t, "the image on all machines", func() bool {
+			// Once the first pod has resolved the tag, the others fetch the image by its digest, and the list omits it.
+			isFetched := strings.Contains(string(readFile(t, c.lab.Log(n))), `fetched in advance" image=`+ref)
+			return isFetched || slices.Contains(c.heldBy(t, ref), fmt.Sprintf("m%d", n))
+		})
+	}
 }

@@ -132,7 +132,7 @@ func loopCauses() []cause {
 		}, {
 			name: "step that says too much",
 			says: `: gate:flood on m\d: step gate:flood returned 1 outputs of \d+ bytes; the limits are 512 outputs of 65536 bytes; return less, .*; it will be retried in`,
-			todo: "Move large values", step: "gate:flood is retrying on m",
+			todo: "move large values", step: "gate:flood is retrying on m",
 		}, {
 			name: "deletion blocked by a step", verdict: "progressing", after: deleted,
 			says: `: undoing keep:lock on m\d has taken [\d.]+m?s so far(, and may take until [\d:]+)?\n`,
