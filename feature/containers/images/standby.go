@@ -74,11 +74,14 @@ func NewStandby(cfg StandbyConfig) *Standby {
 // Run follows the wanted images. Failures are only logged, because later rounds try again.
 func (s *Standby) Run(ctx context.Context) error {
 	turned, pause := s.cfg.Turned(), standbyPause
+	var tookBefore time.Duration
 	for awaitLook(ctx, turned, pause) {
 		turned = s.cfg.Turned()
 		began := time.Now()
 		wanted, err := s.cfg.Wanted(ctx)
-		pause = max(standbyPause, standbyShare*time.Since(began))
+		took := time.Since(began)
+		pause = max(standbyPause, standbyShare*min(took, tookBefore)) // a single slow look has only waited for the core
+		tookBefore = took
 		if err != nil {
 			continue // the core has stopped
 		}

@@ -188,3 +188,23 @@ func TestAnImageIsNotBlamedForTheWritesOfOthers(t *testing.T) {
 		m.after(t, 2*time.Minute, 1, "app@1")
 	})
 }
+
+func TestOneStalledLookDelaysNoFetch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &standbyMachine{free: 50 * gib}
+		hasStalled := false
+		wanted := func(ctx context.Context) ([]string, error) {
+			if hasStalled {
+				return []string{"app@1"}, nil
+			}
+			hasStalled = true
+			syncs.After(ctx, 10*time.Second)
+			return nil, nil
+		}
+		never := func() <-chan struct{} { return nil }
+		standby := NewStandby(StandbyConfig{Store: m, Wanted: wanted, Turned: never, Log: slog.New(slog.DiscardHandler)})
+		go func() { _ = standby.Run(t.Context()) }() // it never fails
+
+		m.after(t, 2*time.Minute, 1, "app@1")
+	})
+}
