@@ -56,6 +56,8 @@ type Config struct {
 type Store struct {
 	cfg    Config
 	client *containerd.Client
+	// described is for images that this machine is known to have; see [descriptions].
+	described *containerd.Client
 	// refs serialises the changes of a name.
 	refs syncs.KeyedMutex
 	// collecting prevents the collection of images while one is settled for a pod. It is locked after refs.
@@ -73,7 +75,7 @@ type Store struct {
 var _ host.Images = (*Store)(nil)
 
 // New returns the store of the client's default namespace.
-func New(client *containerd.Client, cfg Config) *Store {
+func New(client *containerd.Client, cfg Config) (*Store, error) {
 	if cfg.Members == nil {
 		cfg.Members = func(context.Context) []Member { return nil }
 	}
@@ -83,7 +85,12 @@ func New(client *containerd.Client, cfg Config) *Store {
 	if cfg.Untrusted == nil {
 		cfg.Untrusted = func() bool { return false }
 	}
-	return &Store{cfg: cfg, client: client}
+
+	described, err := withDescriptions(client)
+	if err != nil {
+		return nil, fmt.Errorf("prepare the reading of images: %w", err)
+	}
+	return &Store{cfg: cfg, client: client, described: described}, nil
 }
 
 // in returns a context for calls to containerd.
@@ -198,12 +205,12 @@ func (s *Store) unpack(ctx context.Context, ref imageRef, image containerd.Image
 
 // settle makes an image ready to run, and pins it. It fails if the image is for other platforms.
 func (s *Store) settle(ctx context.Context, ref imageRef, target ocispec.Descriptor) error {
-	found, err := images.Platforms(ctx, s.client.ContentStore(), target)
+	found, err := images.Platforms(ctx, s.described.ContentStore(), target)
 	if err := cmp.Or(err, platformError(ref, found)); err != nil {
 		return err
 	}
 	image := images.Image{Name: ref.atDigest(target.Digest.String()), Target: target}
-	if err := s.unpack(ctx, ref, containerd.NewImage(s.client, image)); err != nil {
+	if err := s.unpack(ctx, ref, containerd.NewImage(s.described, image)); err != nil {
 		return err
 	}
 	// A pod that recorded the digest finds the image by this name after the tag has moved.
@@ -224,7 +231,7 @@ func (s *Store) Find(ctx context.Context, given, digest string) (containerd.Imag
 	if digest != "" {
 		name = ref.atDigest(digest)
 	}
-	image, err := s.client.GetImage(ctx, name)
+	image, err := s.described.GetImage(ctx, name)
 	if errdefs.IsNotFound(err) {
 		return nil, NewFault(api.ImageNotFound, err, "image %s is no longer on this machine", name)
 	}

@@ -2,6 +2,7 @@ package oci
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -51,7 +52,11 @@ func New(cfg Config) (*Runtime, error) {
 	if err != nil {
 		return nil, fmt.Errorf("prepare the connection to containerd at %s: %w", cfg.Socket, err)
 	}
-	images := imagestore.New(client, imagestore.Config{Logger: cfg.Logger, Socket: cfg.Socket, Sources: cfg.Sources})
+	images, err := imagestore.New(client, imagestore.Config{Logger: cfg.Logger, Socket: cfg.Socket, Sources: cfg.Sources})
+	if err != nil {
+		return nil, errors.Join(err, client.Close())
+	}
+
 	r := &Runtime{cfg: cfg, client: client, images: images, turns: newStartTurns(runtime.NumCPU()), board: newExitBoard()}
 	r.shims = newShimGroups(r)
 	r.hookFailures.file = hookFailuresFile(cfg)
