@@ -43,8 +43,16 @@ func withConfinement(i host.Isolation) oci.SpecOpts {
 		options = append(options, oci.WithDevices(d.Source, d.Target, d.Access))
 	}
 	// The profile depends on the capabilities, so it comes last.
-	when(kernel.IsEnabled() && !i.Privileged && !i.AnySyscall, seccomp.WithDefaultProfile())
+	when(kernel.IsEnabled() && !i.Privileged && !i.AnySyscall, seccomp.WithDefaultProfile(), withoutX32)
 	return oci.Compose(options...)
+}
+
+// withoutX32 forbids the x32 calling convention, which distributions switch off. runc would compile the filter once more for it, at each
+// start of a container and of a command in one.
+func withoutX32(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+	filter := s.Linux.Seccomp
+	filter.Architectures = slices.DeleteFunc(filter.Architectures, func(a specs.Arch) bool { return a == specs.ArchX32 })
+	return nil
 }
 
 func capabilities(names []string) (list []string) {
