@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/cilium/ebpf"
 	"github.com/cilium/ebpf/asm"
@@ -32,13 +33,13 @@ func Steer(path string, aliases bool, links ...string) error {
 		}
 		route := localRoute(netstack.Aliases.Addr())
 		route.Src, route.Dst.Mask = netstack.SelfIPv4.AsSlice(), net.CIDRMask(netstack.Aliases.Bits(), 32)
-		err = load(outgoing(), unix.ETH_P_IP, "lo")
+		err = load(outgoingProgram, unix.ETH_P_IP, "lo")
 		if !aliases {
 			_ = netlink.RouteDel(route) // it rarely exists
 		} else if err == nil {
 			err = netlink.RouteReplace(route)
 		}
-		return errors.Join(err, load(incoming(), unix.ETH_P_IPV6, links...))
+		return errors.Join(err, load(incomingProgram, unix.ETH_P_IPV6, links...))
 	})
 }
 
@@ -49,12 +50,32 @@ func localRoute(a netip.Addr) *netlink.Route {
 	return &netlink.Route{LinkIndex: loopback, Dst: to, Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL, Scope: netlink.SCOPE_HOST}
 }
 
-func load(program asm.Instructions, protocol uint16, links ...string) error {
-	p, err := ebpf.NewProgram(&ebpf.ProgramSpec{Name: "starling_relay", Type: ebpf.SchedCLS, Instructions: program, License: "Apache-2.0"})
+// program is loaded at its first use, and then serves all pods, because the kernel takes long to verify it.
+type program struct {
+	code func() asm.Instructions
+
+	mu     sync.Mutex
+	loaded *ebpf.Program
+}
+
+var outgoingProgram, incomingProgram = &program{code: outgoing}, &program{code: incoming}
+
+func (p *program) get() (_ *ebpf.Program, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.loaded == nil {
+		spec := &ebpf.ProgramSpec{Name: "starling_relay", Type: ebpf.SchedCLS, Instructions: p.code(), License: "Apache-2.0"}
+		p.loaded, err = ebpf.NewProgram(spec)
+	}
+	return p.loaded, err
+}
+
+func load(shared *program, protocol uint16, links ...string) error {
+	p, err := shared.get()
 	if err != nil {
 		return fmt.Errorf("load the relay's program: %w", err)
 	}
-	defer p.Close()
 	for _, name := range links {
 		if err := attach(name, protocol, p); err != nil {
 			return fmt.Errorf("attach the relay's program to %s: %w", name, err)
