@@ -51,8 +51,11 @@ func WatchedPorts(o *lifecycle.Object) (w PortWatch) {
 	status := o.Results["container"].Outputs
 	var runs string
 	for name, state := range containerStatuses(status).All() {
+		if state.PID() == 0 {
+			continue
+		}
 		ports := portsOfContainer(o.Fields, status, name)
-		if state.PID() == 0 || len(ports) == 0 || HasGate(o.Fields, name) || SleepsAfter(o) > 0 {
+		if len(ports) == 0 || HasGate(o.Fields, name) || SleepsAfter(o) > 0 {
 			continue
 		}
 

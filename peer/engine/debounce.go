@@ -5,8 +5,8 @@ import "time"
 // A parent's decision reads all its children. So a large one pauses after each evaluation, and then takes the changes of its children
 // together. That bounds its share of the processor. An edit of the parent does not wait.
 const (
-	debouncePerChild = 250 * time.Microsecond
-	shortestDebounce = 10 * time.Millisecond
+	debouncePerChild = time.Millisecond
+	shortestDebounce = 40 * time.Millisecond
 	longestDebounce  = time.Second
 )
 
