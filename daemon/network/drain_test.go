@@ -85,10 +85,10 @@ func TestADrainEndsWhenAllMachinesHaveConfirmedAndNoClientIsLeft(t *testing.T) {
 	const soon, never = 20 * time.Millisecond, time.Hour
 	address := netip.MustParseAddr("fd00::80")
 	for name, tt := range map[string]struct {
-		address          netip.Addr
-		confirms, usedBy time.Duration
-		lacksCall        bool
-		want             time.Duration
+		address           netip.Addr
+		confirms, usedBy  time.Duration
+		lacksCall, isLost bool
+		want              time.Duration
 	}{
 		"all confirm soon":            {address: address, confirms: soon, want: soon},
 		"a request is open":           {address: address, confirms: soon, usedBy: 300 * time.Millisecond, want: 300 * time.Millisecond},
@@ -97,6 +97,7 @@ func TestADrainEndsWhenAllMachinesHaveConfirmedAndNoClientIsLeft(t *testing.T) {
 		"a machine is late":           {address: address, confirms: 2 * time.Second, want: 2 * time.Second},
 		"its requests get their time": {address: address, confirms: 2 * time.Second, usedBy: never, want: 2*time.Second + drainFor},
 		"a machine never confirms":    {address: address, confirms: never, want: patience + drainFor},
+		"a machine was just lost":     {address: address, isLost: true, want: drainFor},
 		"a machine lacks the call":    {address: address, lacksCall: true, want: drainFor},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -108,6 +109,7 @@ func TestADrainEndsWhenAllMachinesHaveConfirmedAndNoClientIsLeft(t *testing.T) {
 				return nil
 			}
 			f := drainingFollower(tt.address, confirm, func(byName bool) bool { return byName || time.Since(began) < tt.usedBy })
+			f.Requests.lost = func(crdt.MachineID) bool { return tt.isLost }
 
 			if err := f.Drain(t.Context(), "old"); err != nil || time.Since(began) != tt.want {
 				t.Errorf("%s: the drain ends after %v of virtual time with %v; want %v", name, time.Since(began), err, tt.want)

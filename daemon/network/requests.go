@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -75,15 +76,18 @@ func (r *Requests) AwaitAllHere(ctx context.Context) error {
 // machineCall is a call of another machine.
 type machineCall func(context.Context, crdt.MachineID) error
 
-// callOthers calls all other machines that answer, and returns their errors.
+// callOthers calls all other machines that are not silent, and returns their errors. It does not wait for one that this machine has lost.
 func (r *Requests) callOthers(ctx context.Context, call machineCall) error {
 	r.mu.Lock()
 	members := r.members
 	r.mu.Unlock()
 
 	errs := syncs.Map(slices.Collect(maps.Keys(members)), syncs.All, func(name string) error {
-		if name == r.self || !r.answers(name, members[name]) {
+		switch {
+		case name == r.self || r.isSilent(name):
 			return nil
+		case r.lost(members[name]):
+			return fmt.Errorf("%s does not answer", name)
 		}
 		return r.callWhileItAnswers(ctx, name, members[name], call)
 	})
@@ -99,16 +103,16 @@ func (r *Requests) callWhileItAnswers(ctx context.Context, name string, id crdt.
 		err = call(ctx, id)
 	})
 
-	for syncs.After(ctx, watchEvery) && r.answers(name, id) {
+	for syncs.After(ctx, watchEvery) && !r.isSilent(name) && !r.lost(id) {
 	}
 	cancel()
 	calling.Wait()
 	return err
 }
 
-func (r *Requests) answers(name string, id crdt.MachineID) bool {
+func (r *Requests) isSilent(name string) bool {
 	m, known := r.directory.Machine(name)
-	return known && !m.Silent && !r.lost(id)
+	return !known || m.Silent
 }
 
 // find returns the key and the addresses of a pod, or zero values.
