@@ -1,6 +1,7 @@
 package deployment
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -120,4 +121,18 @@ func surgeOf(f api.Fields, replicas int, c lifecycle.Cluster) int64 {
 		return 1
 	}
 	return surge
+}
+
+// needOtherPlaces reports whether a rollout, or its way back to a previous template, may need room that the replicas don't hold yet.
+// Several surge pods could then take that room.
+func needOtherPlaces(newest, previous api.Fields, pods []lifecycle.ChildState) bool {
+	if len(previous) > 0 && !pod.FitsAlike(newest, previous) {
+		return true
+	}
+
+	// The previous template may have been replaced before it reached all pods.
+	byRevision := func(a, b lifecycle.ChildState) int {
+		return cmp.Compare(parentOf(a.Object).Revision(), parentOf(b.Object).Revision())
+	}
+	return len(pods) > 0 && !pod.FitsAlike(newest, slices.MinFunc(pods, byRevision).Object.Fields)
 }

@@ -24,7 +24,9 @@ type deriver struct {
 
 // currentPods returns the pods that a deployment has to reckon with.
 func currentPods(o *lifecycle.Object, c lifecycle.Cluster) []lifecycle.ChildState {
-	return slices.DeleteFunc(c.Children(o, LoopDeployment), func(p lifecycle.ChildState) bool { return pod.Abandoned(p.Object, c) })
+	pods := slices.DeleteFunc(c.Children(o, LoopDeployment), func(p lifecycle.ChildState) bool { return pod.Abandoned(p.Object, c) })
+	failDeaf(o, pods)
+	return pods
 }
 
 // derive returns the derived reads of a deployment with some pods.
@@ -222,7 +224,7 @@ func (d deriver) noSpare(replicas int) string {
 // scaledReplicas returns the number of pods that spec.scale or the loop of spec.scaling has set, or "".
 func (d deriver) scaledReplicas(displaced bool) codec.Raw {
 	if scale, ok := ScaleOf(d.object.Fields); ok {
-		surge := surgeOf(d.object.Fields, d.last.Replicas.Value, d.cluster)
+		surge := func(replicas int) int64 { return surgeOf(d.object.Fields, replicas, d.cluster) }
 		return codec.Raw(api.Int(scaled(scale, d.last, d.pods, surge, displaced)))
 	}
 	if loop := d.spec.Scaling(); loop != "" {

@@ -18,7 +18,7 @@ import (
 
 // podStates returns the state of each pod, by slot. machines are those of spec.perMachine.
 func (d deriver) podStates(r revisions, machines map[int]string, hasMoves bool) map[int]podState {
-	templates, slotOf := d.templates(), map[string]int{}
+	templates, slotOf := templatesOfPods(d.pods), map[string]int{}
 	for index, name := range machines { // the order has no effect
 		slotOf[name] = index
 	}
@@ -70,11 +70,11 @@ func (d deriver) openings() []service.Opening {
 	return list
 }
 
-// templates returns the template of each pod.
-func (d deriver) templates() []hash {
-	list := make([]hash, len(d.pods))
-	for i, p := range d.pods {
-		if i > 0 && differOnlyInSlot(p.Object.Fields, d.pods[i-1].Object.Fields) {
+// templatesOfPods returns the template of each pod.
+func templatesOfPods(pods []lifecycle.ChildState) []hash {
+	list := make([]hash, len(pods))
+	for i, p := range pods {
+		if i > 0 && differOnlyInSlot(p.Object.Fields, pods[i-1].Object.Fields) {
 			list[i] = list[i-1]
 		} else {
 			list[i] = hashOf(p.Object.Fields)

@@ -70,7 +70,11 @@ func deriveFields(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	flat := codec.Encode(d)
 	if !o.Fields.Has(fieldSurge) {
 		replicas := reads{Spec: fields.DeploymentSpec(o.Fields), derived: d}.replicas()
-		flat[fieldSurge] = api.Int(surgeOf(o.Fields, replicas, c))
+		surge := surgeOf(o.Fields, replicas, c)
+		if surge > 1 && needOtherPlaces(o.Fields, d.Revisions.PreviousSpec, children) {
+			surge = 1
+		}
+		flat[fieldSurge] = api.Int(surge)
 	}
 	alias.DeriveSlots(o, children, flat)
 	return flat

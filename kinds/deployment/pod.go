@@ -42,18 +42,18 @@ func isAbsent(p *lifecycle.Object, c lifecycle.Cluster) bool {
 const (
 	// minUptime is how long a container without probes has to run before the rollout goes on. It is ready from its start.
 	minUptime = time.Second
-	// minUptimeAgain replaces minUptime for a container that has failed before.
+	// minUptimeAgain replaces minUptime for a container that has failed before, also if it has probes.
 	minUptimeAgain = 10 * time.Second
 )
 
-// warmUpEnd returns when the next container without probes will have run for long enough, or the zero time if all have.
+// warmUpEnd returns when the next container will have run for long enough, or the zero time if all have.
 func warmUpEnd(p *lifecycle.Object, now time.Time) (end time.Time) {
 	for name, container := range containersOf(p).All() {
-		started, uptime := container.Started(), minUptime
-		if container.Restarts() > 0 {
+		started, uptime, hasFailed := container.Started(), minUptime, container.Restarts() > 0
+		if hasFailed {
 			uptime = minUptimeAgain
 		}
-		if now.Sub(started).Abs() >= uptime || pod.HasGate(p.Fields, name) {
+		if now.Sub(started).Abs() >= uptime || (!hasFailed && pod.HasGate(p.Fields, name)) {
 			continue
 		}
 		if at := started.Add(uptime); end.IsZero() || at.Before(end) {
@@ -63,7 +63,7 @@ func warmUpEnd(p *lifecycle.Object, now time.Time) (end time.Time) {
 	return end
 }
 
-// awaitWarmUp reports whether a container without probes has just started. The deployment is evaluated again when that ends.
+// awaitWarmUp reports whether a container has just started; see [warmUpEnd]. The deployment is evaluated again when that ends.
 func awaitWarmUp(p *lifecycle.Object, c lifecycle.Cluster) bool {
 	end := warmUpEnd(p, c.Now())
 	if !end.IsZero() {
@@ -72,9 +72,9 @@ func awaitWarmUp(p *lifecycle.Object, c lifecycle.Cluster) bool {
 	return !end.IsZero()
 }
 
-// hasWarmedUp reports whether a pod with a proven template needs no more uptime: it has opened a port, and has never failed.
+// hasWarmedUp reports whether a pod with a proven template needs no more uptime: it has opened a declared port, and has never failed.
 func hasWarmedUp(p *lifecycle.Object, opening service.Opening) bool {
-	return len(opening.Open) > 0 && !hasCrashed(p)
+	return len(opening.Open) > 0 && opening.Open[0] != pod.AnyPort && !hasCrashed(p)
 }
 
 func hasCrashed(p *lifecycle.Object) bool {

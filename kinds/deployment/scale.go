@@ -107,10 +107,11 @@ func checkScaleCPU(f api.Fields, add api.Report) {
 }
 
 // scaled returns the number of pods of a deployment with spec.scale. One that has just got the field begins with the pods that it has.
-// displaced says that one of them has to move.
-func scaled(s Scale, last status, pods []lifecycle.ChildState, surge int64, displaced bool) int64 {
+// surgeOf returns the surge for a number of replicas, and displaced says that a pod has to move.
+func scaled(s Scale, last status, pods []lifecycle.ChildState, surgeOf func(int) int64, displaced bool) int64 {
 	n := max(cmp.Or(last.Scale.Replicas, int64(last.Replicas.Value)), s.Min)
 	if used := last.Scale.SlotsUsed; used.Present {
+		surge := surgeOf(max(int(n), last.Replicas.Value)) // the surge pods may have been created for either number
 		n = max(n, addedElsewhere(pods, max(n, int64(used.Value)), surge, displaced))
 	}
 	return min(n, s.Max)

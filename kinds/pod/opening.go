@@ -16,8 +16,11 @@ import (
 // A container without a probe is ready from its start, since it may never use its ports. But its machine watches them, so that
 // services and rollouts can wait for a program that is slow to open them.
 
-// OpeningTime is how long after its start a container may take to open its ports.
+// OpeningTime is how long after its start a container's ports are awaited.
 const OpeningTime = time.Minute
+
+// AnyPort is the name of the watched port of a deployment's pod that declares none. Every TCP port counts for it.
+const AnyPort = "*"
 
 // fieldOpening has the [OpeningReport] of a pod.
 const fieldOpening = "status.loops." + LoopReadiness + ".ports"
@@ -49,28 +52,54 @@ type PortWatch struct {
 // WatchedPorts returns the ports that a pod's machine watches. A pod that may sleep has none, since its gate holds connections.
 func WatchedPorts(o *lifecycle.Object) (w PortWatch) {
 	status := o.Results["container"].Outputs
-	var runs string
+	var portless PortWatch
+	isDeclared := false
 	for name, state := range containerStatuses(status).All() {
-		if state.PID() == 0 {
-			continue
-		}
-		ports := portsOfContainer(o.Fields, status, name)
-		if len(ports) == 0 || HasGate(o.Fields, name) || SleepsAfter(o) > 0 {
-			continue
-		}
+		ports, hasGate := portsOfContainer(o.Fields, status, name), HasGate(o.Fields, name)
+		isDeclared = isDeclared || hasGate || len(ports) > 0
 
-		maps.Copy(ports, w.Ports) // the first container counts
-		w.Ports = ports
-		runs += Generation(status, name)
-		if state.Started().After(w.Started) {
-			w.Started = state.Started()
+		switch {
+		case state.PID() == 0 || hasGate:
+		case len(ports) > 0:
+			w.add(ports, Generation(status, name), state.Started())
+		default:
+			portless.add(map[string]uint16{AnyPort: 0}, Generation(status, name), state.Started())
 		}
 	}
 
-	if runs != "" {
-		w.Run = config.Version(runs)
+	if !isDeclared && belongsToDeployment(o.Fields) {
+		w = portless
 	}
+	if w.Run == "" || SleepsAfter(o) > 0 {
+		return PortWatch{}
+	}
+	w.Run = config.Version(w.Run)
 	return w
+}
+
+// add adds the ports of a container's run. Of two ports with one name, the first counts.
+func (w *PortWatch) add(ports map[string]uint16, run string, started time.Time) {
+	maps.Copy(ports, w.Ports)
+	w.Ports = ports
+	w.Run += run
+	if started.After(w.Started) {
+		w.Started = started
+	}
+}
+
+// IsDeclared reports whether the watched ports are declared ones, and not [AnyPort].
+func (w PortWatch) IsDeclared() bool {
+	_, isAny := w.Ports[AnyPort]
+	return !isAny
+}
+
+// Pause returns the time between two looks at the ports. Those that may never open are looked at ever more rarely.
+func (w PortWatch) Pause(now time.Time) time.Duration {
+	age := now.Sub(w.Started).Abs()
+	if w.IsDeclared() && age < OpeningTime {
+		return StartPause(age)
+	}
+	return max(StartPause(age), age/10)
 }
 
 func portsOfContainer(f, status api.Fields, container string) map[string]uint16 {
@@ -90,12 +119,14 @@ func HasGate(f api.Fields, container string) bool {
 	return slices.ContainsFunc(Probes(f, container), func(p Probe) bool { return p.Name != ProbeLiveness && p.Image == "" })
 }
 
-// Report returns the state of the watched ports at a time, if the pod listens on some ports. It also reports whether that is final.
-func (w PortWatch) Report(listening []uint16, now time.Time) (r OpeningReport, isFinal bool) {
+// Report returns the state of the watched ports that follows the last one, if the pod listens on some ports. A port that has opened
+// counts as open for the rest of the run. Report also says whether all have.
+func (w PortWatch) Report(last OpeningReport, listening []uint16, now time.Time) (r OpeningReport, isFinal bool) {
 	var open, closed []string
+	wereOpen := strings.Fields(last.Open)
 	for _, name := range slices.Sorted(maps.Keys(w.Ports)) {
 		switch {
-		case slices.Contains(listening, w.Ports[name]):
+		case slices.Contains(wereOpen, name), slices.Contains(listening, w.Ports[name]), name == AnyPort && len(listening) > 0:
 			open = append(open, name)
 		case now.Sub(w.Started).Abs() >= OpeningTime:
 			closed = append(closed, name)
@@ -103,7 +134,7 @@ func (w PortWatch) Report(listening []uint16, now time.Time) (r OpeningReport, i
 	}
 
 	r = OpeningReport{Run: w.Run, Open: strings.Join(open, " "), Closed: strings.Join(closed, " ")}
-	return r, len(open)+len(closed) == len(w.Ports)
+	return r, len(open) == len(w.Ports)
 }
 
 // recordOpening returns [openingOutputs.Opening]. Like the probes, the ports are no reads of the step ready.
@@ -143,4 +174,10 @@ func Opening(o *lifecycle.Object) (s service.Opening) {
 		}
 	}
 	return s
+}
+
+// MayBeDeaf is a quick test for the pods whose [Opening] may have closed ports and no open one.
+func MayBeDeaf(o *lifecycle.Object) bool {
+	ready := o.Results["ready"].Outputs
+	return ready.String(fieldOpening+".closed") != "" && ready.String(fieldOpening+".open") == ""
 }

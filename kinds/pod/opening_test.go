@@ -25,9 +25,11 @@ func TestPortsAreAwaitedUntilTheyOpenOrHaveHadTheirTime(t *testing.T) {
 			t.Errorf("%s: got %s; want %s", when, got, want)
 		}
 	}
+	var report OpeningReport
+	var isFinal bool
 	record := func(age time.Duration, listening ...uint16) {
 		w := WatchedPorts(o)
-		report, _ := w.Report(listening, w.Started.Add(age))
+		report, isFinal = w.Report(report, listening, w.Started.Add(age))
 		o.Results["ready"] = lifecycle.Result{Outputs: codec.Encode(openingOutputs{report})}
 	}
 
@@ -35,7 +37,33 @@ func TestPortsAreAwaitedUntilTheyOpenOrHaveHadTheirTime(t *testing.T) {
 	record(time.Second, 80)
 	check("after a second", "{Open:[http] Awaited:[admin] Closed:[]}")
 	record(OpeningTime, 80)
-	check("in the end", "{Open:[http] Awaited:[] Closed:[admin]}")
+	check("after their time", "{Open:[http] Awaited:[] Closed:[admin]}")
+	if isFinal {
+		t.Error("the watch ends although a port may still open")
+	}
+	record(time.Hour, 81)
+	check("when one opens late, and the other pauses", "{Open:[admin http] Awaited:[] Closed:[]}")
 	container["status.containers.app.pid"] = "9"
 	check("after a restart", "{Open:[] Awaited:[admin http] Closed:[]}")
+}
+
+func TestAnyPortCountsInAReplicaThatDeclaresNone(t *testing.T) {
+	const replica = `"deployment/web"`
+	for name, tt := range map[string]struct {
+		spec api.Fields
+		want string
+	}{
+		"a replica":      {api.Fields{fieldParent: replica}, AnyPort},
+		"a single pod":   {api.Fields{}, ""},
+		"a job's pod":    {api.Fields{fieldParent: `"job/migrate"`}, ""},
+		"beside a probe": {api.Fields{fieldParent: replica, "spec.containers.app.probes.readiness.tcp": "80"}, ""},
+		"beside a port":  {api.Fields{fieldParent: replica, "spec.containers.app.ports.http": "80"}, "http"},
+		"an unused port": {api.Fields{fieldParent: replica, "spec.containers.app.ports.http": "81"}, ""},
+	} {
+		running := api.Fields{"status.containers.app.pid": "7", "status.containers.helper.pid": "8"}
+		w := WatchedPorts(&lifecycle.Object{Fields: tt.spec, Results: map[string]lifecycle.Result{"container": {Outputs: running}}})
+		if got, _ := w.Report(OpeningReport{}, []uint16{80}, w.Started); got.Open != tt.want {
+			t.Errorf("%s: %q is open, want %q", name, got.Open, tt.want)
+		}
+	}
 }

@@ -30,9 +30,25 @@ type scheduleReads struct {
 	completion
 }
 
-var placementSpec = []string{
+// demands are the fields that decide where a pod fits.
+var demands = []string{
 	"spec.containers.*.resources", "spec.containers.*.hostPorts", FieldPortRanges, fieldCDI, "spec.runtime",
-	"spec.require", fieldExclude, "spec.spread", fieldApart, fieldParent, "spec.parent.id", fieldSlot, FieldMachine,
+	"spec.require", fieldExclude, "spec.spread", fieldApart,
+}
+
+var placementSpec = slices.Concat(demands, []string{fieldParent, "spec.parent.id", fieldSlot, FieldMachine})
+
+// FitsAlike reports whether pods with two specs fit the same places.
+func FitsAlike(one, other api.Fields) bool {
+	hasAllOf := func(f, source api.Fields) bool {
+		for path, value := range source { // the order has no effect
+			if f[path] != value && slices.ContainsFunc(demands, func(pattern string) bool { return api.Covers(pattern, path) }) {
+				return false
+			}
+		}
+		return true
+	}
+	return hasAllOf(one, other) && hasAllOf(other, one)
 }
 
 // scheduleOutputs are the outputs of the step schedule, whether it succeeds or not.

@@ -133,8 +133,8 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 			old = now
 		}
 		pods := d.podsOf(now.Spec)
-		now.Endpoints, now.Fallback = d.endpoints(now.Spec, pods, usualPortsOf(pods), func(p Pod) bool { return p.Serving })
-		now.Running, _ = d.endpoints(now.Spec, pods, nil, func(p Pod) bool { return p.Serving || p.Running })
+		now.Endpoints, now.Fallback = d.endpoints(now.Spec, pods, laggards(pods), func(p Pod) bool { return p.Serving })
+		now.Running, _ = d.endpoints(now.Spec, pods, noPod, func(p Pod) bool { return p.Serving || p.Running })
 		now.Stopped = !slices.ContainsFunc(pods, func(p Pod) bool { return p.Wanted })
 		now.Restarting = slices.ContainsFunc(pods, Pod.isRestarting) && !slices.ContainsFunc(pods, func(p Pod) bool { return p.Serving })
 		d.services[k] = now
@@ -183,8 +183,8 @@ func (o Owner) id() string {
 }
 
 // endpoints returns those pods of a service that have the best [Rank], and the others that are in doubt. wanted selects among
-// the pods that are up to date. usual are the ports that a pod should have open.
-func (d *Directory) endpoints(s Spec, selected []Pod, usual []string, wanted func(Pod) bool) (best, fallback []Endpoint) {
+// the pods that are up to date. lags selects those that have yet to open their ports.
+func (d *Directory) endpoints(s Spec, selected []Pod, lags func(Pod) bool, wanted func(Pod) bool) (best, fallback []Endpoint) {
 	if s.Proxy.IsValid() {
 		return []Endpoint{s.Endpoint(Pod{Address: s.Proxy})}, nil
 	}
@@ -192,7 +192,7 @@ func (d *Directory) endpoints(s Spec, selected []Pod, usual []string, wanted fun
 	var ranked [Unfit][]Pod
 	for _, p := range selected {
 		rank := d.rank(p, wanted(p))
-		if rank < Starting && p.Opening.Lacks(usual) {
+		if rank < Starting && lags(p) {
 			rank = Starting
 		}
 		if rank != Unfit {

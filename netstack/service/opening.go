@@ -5,7 +5,7 @@ import "slices"
 // Opening says which of a pod's ports accept connections, by name. It covers the containers that are ready from their start, for lack
 // of a probe. It is immutable.
 type Opening struct {
-	// Awaited may still open, and Closed have had their time.
+	// Awaited may open at any moment, and Closed have had their time.
 	Open, Awaited, Closed []string `json:",omitempty"`
 }
 
@@ -40,15 +40,23 @@ func (o Opening) Lacks(usual []string) bool {
 	return slices.ContainsFunc(o.Awaited, func(name string) bool { return slices.Contains(usual, name) })
 }
 
-// usualPortsOf returns the [UsualPorts] of some pods, if any of them has a port that is awaited.
-func usualPortsOf(pods []Pod) []string {
-	if !slices.ContainsFunc(pods, func(p Pod) bool { return len(p.Opening.Awaited) > 0 }) {
-		return nil
+// IsDeaf reports whether the pod has watched ports, and none of them is open.
+func (o Opening) IsDeaf() bool { return len(o.Open) == 0 && len(o.Awaited)+len(o.Closed) > 0 }
+
+// laggards returns a test for those of some pods that would refuse connections which the others accept.
+func laggards(pods []Pod) func(Pod) bool {
+	isIncomplete := func(p Pod) bool { return len(p.Opening.Awaited) > 0 || p.Opening.IsDeaf() }
+	listens := func(p Pod) bool { return len(p.Opening.Open) > 0 }
+	if !slices.ContainsFunc(pods, isIncomplete) || !slices.ContainsFunc(pods, listens) {
+		return noPod
 	}
 
 	all := make([]Opening, len(pods))
 	for i, p := range pods {
 		all[i] = p.Opening
 	}
-	return UsualPorts(all)
+	usual := UsualPorts(all)
+	return func(p Pod) bool { return p.Opening.IsDeaf() || p.Opening.Lacks(usual) }
 }
+
+func noPod(Pod) bool { return false }

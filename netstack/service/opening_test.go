@@ -17,7 +17,9 @@ func TestAPodGetsNoConnectionsBeforeItHasOpenedTheUsualPorts(t *testing.T) {
 		"all are starting":           {[]Opening{{Awaited: http}, {Awaited: http}}, "ab"},
 		"one port of two is late":    {[]Opening{{Open: both}, {Open: http, Awaited: both[:1]}}, "a"},
 		"an unused port":             {[]Opening{{Open: http, Closed: both[:1]}, {Open: http, Awaited: both[:1]}}, "ab"},
-		"a port of the leader alone": {[]Opening{{Open: http}, {Closed: http}, {Awaited: http}}, "abc"},
+		"a port of the leader alone": {[]Opening{{Open: http}, {Closed: http}, {Awaited: http}}, "a"},
+		"one never opens its port":   {[]Opening{{Open: http}, {Closed: http}}, "a"},
+		"none does":                  {[]Opening{{Closed: http}, {Closed: http}}, "ab"},
 		"a pod that is not watched":  {[]Opening{{Open: http}, {}}, "ab"},
 	} {
 		change := Change{Services: []Spec{{Key: api.Key{Name: "web"}}}}

@@ -10,15 +10,20 @@ import (
 	"starling.dev/starling/netstack/linux"
 )
 
-// OpenPorts returns the TCP and UDP ports at which a pod can be reached, sorted. It sends nothing to the pod.
-func (d Dialer) OpenPorts(podID string) ([]uint16, error) {
+// OpenPorts returns the ports at which a pod can be reached, sorted. It sends nothing to the pod. Those for UDP include the sockets of
+// clients, such as resolvers.
+func (d Dialer) OpenPorts(podID string, withUDP bool) ([]uint16, error) {
 	fd, err := linux.OpenNamespace(d.NamespacePath(podID))
 	if err != nil {
 		return nil, err
 	}
 	defer unix.Close(fd)
 
-	listeners, err := linux.Listening(fd)
+	list := linux.ListeningTCP
+	if withUDP {
+		list = linux.Listening
+	}
+	listeners, err := list(fd)
 	return relay.Reachable(listeners), err
 }
 

@@ -23,19 +23,19 @@ func (p *Prober) addPortWatch(list map[string]func(context.Context), o *lifecycl
 	list[fmt.Sprint(o.ID, w.Run, w.Ports)] = func(ctx context.Context) { p.watchPorts(ctx, w, event) }
 }
 
-// watchPorts reports each port that opens, until all have, or have had their time.
+// watchPorts reports each port that opens, until all have.
 func (p *Prober) watchPorts(ctx context.Context, w pod.PortWatch, event engine.Probed) {
 	last := pod.OpeningReport{Run: w.Run}
 	for {
-		listening, _ := p.cfg.OpenPorts(event.ID) // ports that can't be seen count as closed in the end
-		report, isFinal := w.Report(listening, time.Now())
+		listening, _ := p.cfg.OpenPorts(event.ID, w.IsDeclared()) // ports that can't be seen count as closed in the end
+		report, isFinal := w.Report(last, listening, time.Now())
 		if report != last {
 			last = report
 			event.Health.Opening = report
 			p.cfg.Core.Post(ctx, event)
 		}
 
-		if isFinal || !syncs.After(ctx, pod.StartPause(time.Since(w.Started))) {
+		if isFinal || !syncs.After(ctx, w.Pause(time.Now())) {
 			return
 		}
 	}

@@ -26,7 +26,7 @@ type Config struct {
 	// Dial opens a connection to a port of a pod on this machine.
 	Dial func(ctx context.Context, podID string, port uint16) (net.Conn, error)
 	// OpenPorts returns the ports at which such a pod can be reached.
-	OpenPorts func(podID string) ([]uint16, error)
+	OpenPorts func(podID string, withUDP bool) ([]uint16, error)
 	// Exec runs a command in a container, and returns its exit code.
 	Exec func(ctx context.Context, podID, container string, spec oci.ExecSpec) (uint32, error)
 	// Runtime returns the state of the container runtime, which Exec needs.
