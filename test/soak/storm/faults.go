@@ -8,11 +8,13 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/feature/containers/oci"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/sim/lab"
 )
 
@@ -31,6 +33,7 @@ func faults() []kind {
 		{name: "power", weight: 5, run: cutPower, breaks: itsMachine, sparesFirst: isEven, harm: ofMachine},
 		{name: "crash", weight: 4, run: killPeer, breaks: itsMachine, sparesFirst: isEven, harm: ofMachine},
 		{name: "freeze", weight: 3, run: freezePeer, breaks: itsMachine, harm: ofMachine},
+		{name: "late", weight: 4, run: delayPeer, breaks: itsMachine, harm: harm{reach: nobody}},
 		{name: "fill", weight: 3, run: fillDisk, breaks: itsMachine, harm: harm{theMachine, afterRetries, true}},
 		{name: "containerd", weight: 2, run: restartContainerd, breaks: theSame("containerd"), harm: harm{nobody, afterRetries, true}},
 		{name: "isolate", weight: 3, run: partition(1), breaks: theSame("network"), harm: ofMachine},
@@ -129,6 +132,28 @@ func freezePeer(s *storm, st step) {
 		s.hold(st.hold)
 		unix.Kill(pid, unix.SIGCONT)
 	}
+}
+
+// delayPeer lets a peer run only for a fifth of each second. It answers late, but never so late that the others give it up.
+func delayPeer(s *storm, st step) {
+	pid := s.PID(st.machine)
+	if pid == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var pausing sync.WaitGroup
+	pausing.Go(func() {
+		for syncs.After(ctx, 200*time.Millisecond) {
+			unix.Kill(pid, unix.SIGSTOP)
+			syncs.After(ctx, 800*time.Millisecond)
+			unix.Kill(pid, unix.SIGCONT)
+		}
+	})
+
+	s.hold(st.hold)
+	cancel()
+	pausing.Wait()
 }
 
 // fillDisk takes all room on a machine's own disk. The lab's containerd is not there.
