@@ -43,6 +43,7 @@ type feed struct {
 	backlog int            // the lines that it has announced, if the query has a tail
 	short   int            // those of them that it has failed to send, unknown to the merge yet
 	failed  bool           // since the last line
+	resumes bool           // it has failed at least once
 	notice  *apiv1.LogLine // not sent yet
 	// The stream resumes at the time last, after the sameTime lines that were received with exactly that time.
 	last     int64
@@ -117,7 +118,8 @@ func (f *feed) keepReading(ctx context.Context, m Machine, late bool, running *s
 	}
 }
 
-// resumed returns the query for the lines that have not been received.
+// resumed returns the query for the lines that have not been received. After a failure, a query without a tail always has a start,
+// since a machine announces rotated lines only from there on.
 func (f *feed) resumed(late bool) Query {
 	q := f.query
 	switch {
@@ -125,6 +127,8 @@ func (f *feed) resumed(late bool) Query {
 		q.Tail = 0
 	case f.last != 0:
 		q.Tail, q.Since = 0, time.Unix(0, f.last)
+	case f.resumes && q.Tail == 0 && q.Since.IsZero():
+		q.Since = time.UnixMilli(1) // in a request, 0 means no start
 	case late && q.Tail != 0 && q.Since.Before(f.began):
 		q.Tail, q.Since = 0, f.began
 	}
@@ -137,6 +141,7 @@ func (f *feed) fail(err error) {
 		return
 	}
 
+	f.resumes = true
 	f.failed, f.notice = true, notice(f.name, fmt.Sprintf("the lines of %s are missing: %v", f.name, err), false)
 }
 

@@ -100,3 +100,21 @@ func TestOneLogResumesBeforeItsFirstLine(t *testing.T) {
 		})
 	}
 }
+
+func TestALogThatResumesBeforeItsFirstLineAsksFromATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked []Query
+		read := func(_ context.Context, q Query, _ sender) error {
+			asked = append(asked, q)
+			if len(asked) == 1 {
+				return api.Errorf(api.MachineUnreachable, "gone")
+			}
+			return nil
+		}
+
+		err := Follow(t.Context(), "m1", Query{Follow: true}, read, func(*apiv1.LogLine) error { return nil })
+		if since := asked[len(asked)-1].Since; err != nil || since.UnixMilli() != 1 {
+			t.Errorf("it resumes from %v (%v), want the earliest time, so that the machine announces rotated lines", since, err)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package oci
 import (
 	"cmp"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -36,7 +37,9 @@ func (j *lineJoiner) add(part LogLine, each func(LogLine) error) error {
 		}
 	}
 	if j.gap {
-		if err := each(LogLine{At: part.At, Stream: Stderr, Run: part.Run, Text: gapNote}); err != nil {
+		// The note has a time of its own, so a reader that resumes at the part's time neither gets it nor counts it as a line.
+		note := LogLine{At: part.At.Add(-time.Nanosecond), Stream: Stderr, Run: part.Run, Text: gapNote, IsGap: true}
+		if err := each(note); err != nil {
 			return err
 		}
 	}

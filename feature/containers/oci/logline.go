@@ -23,6 +23,8 @@ type LogLine struct {
 	Partial bool
 	// Continued means that the line before it in its stream was partial.
 	Continued bool
+	// IsGap means that the line is no output, but stands in for lines that were rotated before they were read.
+	IsGap bool
 }
 
 // A line in a segment has the form "TIME S F TEXT\n". TIME is in UTC with nine digits of a

@@ -55,6 +55,9 @@ type LogReader struct {
 	isBounded bool
 	bounds    []segment
 	isCut     bool // the log goes on after the bounds, so a line that is unfinished there ends later
+
+	afterGap   bool // the segments before the reader's first one are gone
+	isFollower bool // see [LogReader.Follow]
 }
 
 // ResumeLog returns a reader that continues at a position, and reports a gap if lines after it are gone.
@@ -64,6 +67,13 @@ func ResumeLog(at LogPosition) *LogReader {
 
 // readerOf returns a reader for some segments as they were listed. It ends there, however the log grows.
 func readerOf(list []segment) *LogReader { return &LogReader{isBounded: true, bounds: list} }
+
+// Follow makes a new reader report every gap, even one before its first line. With leading, that includes the segments that were gone
+// when the reader was made. The note of a gap is just earlier than the next line, so a filter by time drops it if it hides nothing.
+func (r *LogReader) Follow(leading bool) {
+	r.isFollower = true
+	r.joiner.begun, r.joiner.gap = true, leading && r.afterGap
+}
 
 // Position returns the place after the lines that were read. It reports false while the reader is in the middle of a line.
 func (r *LogReader) Position() (LogPosition, bool) {
@@ -130,7 +140,7 @@ func (r *LogReader) read(dir string, portion int, final bool, each func(LogLine)
 		}
 
 		vanished := written.IsZero() && !r.at.Ended && current.Run != 0
-		jumps := !r.isBounded && !later[0].follows(current)
+		jumps := (r.isFollower || !r.isBounded) && !later[0].follows(current)
 		if (vanished || jumps) && r.joiner.begun {
 			r.joiner.skip()
 			r.Gaps++

@@ -127,11 +127,14 @@ func readWindow(ctx context.Context, dir string, span LogSpan, window int64, o L
 	}
 
 	follows := o.Follow && !o.Previous
+	if follows {
+		r.Follow(!o.Since.IsZero())
+	}
 	_, err = r.read(dir, math.MaxInt, !follows, matching(ctx, o, each))
 	return r, whole, err
 }
 
-// matching passes on the masked lines that Since, Until and Grep select, until the context ends.
+// matching passes on the masked lines that Since, Until and Grep select, until the context ends. Grep hides no gap.
 func matching(ctx context.Context, o LogOptions, each func(LogLine) error) func(LogLine) error {
 	return func(l LogLine) error {
 		inRange := !l.At.Before(o.Since) && (o.Until.IsZero() || l.At.Before(o.Until))
@@ -142,7 +145,7 @@ func matching(ctx context.Context, o LogOptions, each func(LogLine) error) func(
 		if o.Mask != nil {
 			l.Text = o.Mask(l)
 		}
-		if o.Grep != nil && !printable.Matches(o.Grep, l.Text) {
+		if o.Grep != nil && !l.IsGap && !printable.Matches(o.Grep, l.Text) {
 			return nil
 		}
 		return each(l)

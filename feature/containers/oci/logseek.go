@@ -154,11 +154,23 @@ func (s LogSpan) Last(dir string, window int64) (r *LogReader, whole bool, err e
 	}
 
 	r = &LogReader{at: s.position(start), isBounded: s.isClosed, bounds: s.bounds(), isCut: s.to < sizeOf(s.list)}
-	r.joiner.run = r.at.Run
+	r.joiner.run, r.afterGap = r.at.Run, s.isAfterGap(r.at)
 	for stream := range open {
 		r.joiner.open[stream].continued = open[stream]
 	}
 	return r, start <= s.from, nil
+}
+
+// isAfterGap reports whether a position is the beginning of a segment whose predecessor is gone.
+func (s LogSpan) isAfterGap(at LogPosition) bool {
+	var before segment
+	for _, part := range s.list {
+		if part.Run == at.Run && part.Part == at.Part {
+			return at.Offset == 0 && !part.follows(before)
+		}
+		before = part
+	}
+	return false
 }
 
 // lineStart goes back from an offset to a place at which neither stream is within a line. It gives up in a line that readers would

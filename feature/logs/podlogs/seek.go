@@ -49,8 +49,15 @@ func (s search) start(l Log) (r *oci.LogReader, count int, err error) {
 			r, whole, err = span.Last(dir, window)
 			return err
 		})
-		if err != nil || s.query.Tail == 0 {
-			return r, 0, err
+		if err != nil {
+			return nil, 0, err
+		}
+
+		if s.query.Follow {
+			r.Follow(!s.query.Since.IsZero())
+		}
+		if s.query.Tail == 0 {
+			return r, 0, nil
 		}
 
 		scratch := *r // it has read nothing, so the two share nothing
@@ -74,7 +81,7 @@ func (s search) count(l Log, r *oci.LogReader) (count int, err error) {
 
 		for _, line := range lines {
 			beyond = beyond || isLater(line, s.until)
-			if !beyond && s.query.Matches(line.At, line.Text) {
+			if !beyond && matches(s.query, line) {
 				count++
 			}
 			if err := s.busy(); err != nil {
@@ -86,6 +93,14 @@ func (s search) count(l Log, r *oci.LogReader) (count int, err error) {
 		}
 	}
 	return count, nil
+}
+
+// matches reports whether a query selects a line, apart from its tail. A pattern hides no gap, since the missing lines may match it.
+func matches(q logs.Query, line oci.LogLine) bool {
+	if line.IsGap {
+		q.Grep = nil
+	}
+	return q.Matches(line.At, line.Text)
 }
 
 // isLater reports whether a line was written after a moment. One from the future was not: the clock has been set back since.

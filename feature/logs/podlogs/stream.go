@@ -157,6 +157,7 @@ func (s *stream) refresh(ctx context.Context) error {
 		if src.reader, err = s.store.Seek(ctx, src.log, s.later); err != nil {
 			break
 		}
+		src.reader.Follow(true)
 	}
 	return err
 }
@@ -236,7 +237,7 @@ func (s *stream) fill(ctx context.Context, src *source, until time.Time) error {
 
 		for _, line := range lines {
 			beyond = beyond || isLater(line, until)
-			if !line.At.Before(src.since) && s.query.Matches(line.At, line.Text) {
+			if !line.At.Before(src.since) && matches(s.query, line) {
 				src.lines = append(src.lines, line)
 			}
 			if err := s.busy(ctx); err != nil {

@@ -149,7 +149,7 @@ func TestASlowReaderIsToldOfRotatedLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.Write("web-0", 1, 3, logtest.Line(time.Now(), "much later"))
-	want(t, []string{next(), next()}, "[lines of output may be missing: the log was rotated before they were read]", "much later")
+	want(t, []string{next(), next()}, gapNote, "much later")
 }
 
 func TestMemoryIsBoundedWithAThousandPods(t *testing.T) {
