@@ -41,6 +41,10 @@ const (
 	codePart   = 'p'
 )
 
+// sortedMark is the first line of a segment whose times never decrease. Release 0.4.0 wrote none, and kept a segment when the clock
+// stepped back. The mark has no time, so readers skip it.
+const sortedMark = "sorted\n"
+
 // maxLogLine is the length at which a line is cut, so that a program that writes no line
 // ends can't make the logger grow.
 const maxLogLine = 16 << 10

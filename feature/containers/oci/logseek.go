@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,7 +87,7 @@ func sizeOf(list []segment) (size int64) {
 }
 
 // splitSegment returns how many bytes at a segment's beginning are earlier than a time, and how many at its end are not. Both are 0 if
-// the segment is gone, or if the lines that it has looked at show that the clock was set back.
+// the segment is gone, or lacks [sortedMark].
 func splitSegment(dir string, s segment, t time.Time) (earlier, later int64, err error) {
 	file, err := os.Open(filepath.Join(dir, s.name()))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -99,27 +98,28 @@ func splitSegment(dir string, s segment, t time.Time) (earlier, later int64, err
 	}
 	defer file.Close()
 
-	lines := bufio.NewReaderSize(nil, 1<<10)
-	seen := map[int64]time.Time{} // by the offset of the line
-	next := func(offset int64) int64 {
-		start, at, failure := nextLine(lines, file, offset, s.Size)
-		err = errors.Join(err, failure)
-		if start < s.Size {
-			seen[start] = at
-		}
-		return start
+	lines := bufio.NewReaderSize(file, 1<<10)
+	mark, _ := lines.Peek(len(sortedMark)) // the reading of the segment reports an error
+	if string(mark) != sortedMark {
+		return 0, 0, nil
 	}
 
-	next(0)
-	next(max(0, s.Size-2*maxLogLine))
-	split := next(int64(sort.Search(int(s.Size), func(offset int) bool {
-		start := next(int64(offset))
-		return start == s.Size || !seen[start].Before(t)
-	})))
-
-	byTime := func(a, b int64) int { return seen[a].Compare(seen[b]) }
-	if err != nil || !slices.IsSortedFunc(slices.Sorted(maps.Keys(seen)), byTime) {
+	split := s.Size // the earliest line found that is not before t
+	sort.Search(int(s.Size), func(offset int) bool {
+		start, at, failure := nextLine(lines, file, int64(offset), s.Size)
+		err = errors.Join(err, failure)
+		if start < s.Size && at.Before(t) {
+			return false
+		}
+		split = start
+		return true
+	})
+	if err != nil {
 		return 0, 0, err
+	}
+
+	if split == int64(len(sortedMark)) { // the mark goes with the first line
+		split = 0
 	}
 	return split, s.Size - split, nil
 }

@@ -88,9 +88,9 @@ func TestATailOrARangeHasTheSameLinesAsTheWholeLog(t *testing.T) {
 	})
 }
 
-// logOf writes one line for each of some seconds.
-func logOf(t *testing.T, seconds ...int) (dir string) {
-	var stored []byte
+// logOf writes one line for each of some seconds, after a mark that may be empty.
+func logOf(t *testing.T, mark string, seconds ...int) (dir string) {
+	stored := []byte(mark)
 	for _, n := range seconds {
 		stored = appendLogLine(stored, second(n), codeStdout, false, fmt.Append(nil, "line ", n))
 	}
@@ -111,7 +111,7 @@ func secondsFrom(first, count int) (list []int) {
 
 func TestATailOrARangeCostsLittleOfALongLog(t *testing.T) {
 	const lines = 100_000
-	dir := logOf(t, secondsFrom(0, lines)...)
+	dir := logOf(t, sortedMark, secondsFrom(0, lines)...)
 	for name, o := range map[string]LogOptions{
 		"tail":            {Tail: 10},
 		"since":           {Since: second(lines - 10)},
@@ -127,8 +127,22 @@ func TestATailOrARangeCostsLittleOfALongLog(t *testing.T) {
 	}
 }
 
+func TestTheWritersSegmentsAreBisected(t *testing.T) {
+	dir, now := t.TempDir(), 0
+	w := newLogWriter(dir, 1, LogLimits{SegmentBytes: 1000, Segments: 100}, func() time.Time { return second(now) })
+	defer w.end()
+	for now = range 100 {
+		w.write(codeStdout, []byte("line\n"), false)
+	}
+
+	span, err := FindLogSpan(dir, false, second(60), second(61))
+	if size := span.to - span.from; err != nil || size > 100 {
+		t.Errorf("the span of one line has %d bytes (%v), want at most 100", size, err)
+	}
+}
+
 func TestARangeSurvivesAClockThatWasSetBack(t *testing.T) {
-	dir := logOf(t, slices.Concat(secondsFrom(5000, 100), secondsFrom(0, 1000))...)
+	dir := logOf(t, "", slices.Concat(secondsFrom(5000, 100), secondsFrom(0, 1000))...)
 	for _, o := range []LogOptions{{Since: second(5000)}, {Until: second(100)}} {
 		if got := selected(t, dir, o); len(got) != 100 {
 			t.Errorf("%+v: got %d lines, want 100", o, len(got))

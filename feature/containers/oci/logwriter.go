@@ -147,6 +147,10 @@ func (w *logWriter) append(buffer []byte, steppedBack bool) error {
 			return err
 		}
 	}
+
+	if w.part.Size == 0 { // a segment without lines stays empty
+		buffer = append([]byte(sortedMark), buffer...)
+	}
 	n, err := w.file.Write(buffer)
 	if err == nil {
 		w.part.Size += int64(n)
