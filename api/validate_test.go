@@ -51,7 +51,8 @@ func TestValidateMerges(t *testing.T) {
 		{"valid", "", base},
 		{"a container removed, and its arguments set", "spec.containers.side: image is missing",
 			with(base, "spec.containers.side.args", api.List("x"))},
-		{"a volume removed, and mounted", `spec.containers.app.mounts.data: the pod has no volume "data"; add it to spec.volumes`,
+		{"a volume removed, and mounted", `spec.containers.app.mounts.data: the pod has no volume "data"; ` +
+			"a volume in spec.volumes needs at least one field, as in data: {type: directory}",
 			with(base, "spec.volumes.data.type", "", "spec.containers.app.mounts.data.path", api.Str("/data"))},
 		{"the last container removed", "spec.containers: a pod needs at least one container",
 			with(base, "spec.containers.app.image", "")},

@@ -187,7 +187,8 @@ func mountRules(f api.Fields, at string, add api.Report) {
 		case f.Has(mount+".machine") && !path.IsAbs(f.String(mount+".machine")):
 			add(mount+".machine", "%q is not an absolute path", f.String(mount+".machine"))
 		case len(sources) == 0 && !slices.Contains(volumes, name):
-			add(mount, "the pod has no volume %q; add it to spec.volumes%s", name, api.DidYouMean(name, volumes))
+			add(mount, "the pod has no volume %q; a volume in spec.volumes needs at least one field, as in %[1]s: {type: directory}%s",
+				name, api.DidYouMean(name, volumes))
 		}
 		attributeRules(f, mount, add)
 		subpathRules(f, mount, add)
