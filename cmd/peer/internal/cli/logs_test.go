@@ -35,6 +35,8 @@ func TestMergedLogsAreAskedOfThePeer(t *testing.T) {
 		{[]string{"namespace/shop", "--all", "--tail", "3"}, &apiv1.LogsRequest{All: true, Key: shop, Tail: 3}},
 		{[]string{"namespace/shop", "--tail", "0", "-f"}, &apiv1.LogsRequest{All: true, Key: shop, Tail: -1, Follow: true}},
 		{[]string{"namespace/shop", "-l", "a=b"}, &apiv1.LogsRequest{All: true, Key: shop, Labels: map[string]string{"a": "b"}}},
+		{[]string{"project/shop"}, &apiv1.LogsRequest{All: true, Key: shop}},
+		{[]string{"project/shop", "--all", "-n", "shop"}, &apiv1.LogsRequest{All: true, Key: shop}},
 		{[]string{"-l", "a=b"}, &apiv1.LogsRequest{All: true, Key: &apiv1.Key{Namespace: "default"}, Labels: map[string]string{"a": "b"}}},
 	} {
 		f.run(t, append([]string{"logs"}, c.args...)...).wantOut(t, "web-0 | one\nweb-1/proxy | two\n")

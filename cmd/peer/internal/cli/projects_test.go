@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -33,5 +34,12 @@ func TestDeletingAProjectKeepsItsData(t *testing.T) {
 	f.run(t, "delete", "shop/web", "--with-data").wantErr(t, exit.Error, "--with-data is for a project")
 	if got != nil {
 		t.Errorf("%s was deleted", editedKeys(got))
+	}
+}
+
+func TestWaitingForAProjectThatTheNamespaceNamesToo(t *testing.T) {
+	o := having(&fake{}, "config/shop/app", "").run(t, "wait", "project/shop", "-n", "shop", "--timeout", "1s")
+	if !strings.Contains(o.errs, "waiting for the apps of the project shop") {
+		t.Errorf("got %+v, want it to wait for the project's apps", o)
 	}
 }

@@ -22,6 +22,12 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	if r.c.Keys.IsTokenProject(args) {
 		return r.printNamespace(ctx, args[0])
 	}
+	if project, ok := r.c.Keys.NamedProject(ctx, args); ok {
+		if err := r.c.Keys.CheckProject(project); err != nil {
+			return err
+		}
+		return r.printNamespace(ctx, project)
+	}
 	if namespace := r.c.Keys.Namespace(); len(args) == 0 && namespace != "" {
 		return r.printNamespace(ctx, namespace)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,11 +82,12 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 
 // complete adds the arguments and the flags to a request.
 func (f forkFlags) complete(cmd *cobra.Command, args []string, req *apiv1.ForkRequest) error {
+	project := func(arg string) string { return strings.TrimPrefix(arg, "project/") }
 	switch {
 	case req.GetLift() && len(args) == 1:
-		req.Name = args[0]
+		req.Name = project(args[0])
 	case !req.GetLift() && len(args) == 2:
-		req.Source, req.Name = args[0], args[1]
+		req.Source, req.Name = project(args[0]), project(args[1])
 	default:
 		return errors.New("name the source and the fork, as in `peer fork shop shop-copy`; with --lift, only the fork")
 	}

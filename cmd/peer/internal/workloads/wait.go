@@ -60,7 +60,8 @@ func goalsOf(ctx context.Context, c *command.Parts, name, condition string) ([]g
 		asProject, asObject = c.Keys.PastProject, c.Keys.PastObject
 	}
 
-	if project, ok := asProject(ctx, args); ok && lacksKind { // namespace/NAME is an object, which may come or have gone
+	_, isProject := c.Keys.NamedProject(ctx, args)
+	if project, ok := asProject(ctx, args); ok && (lacksKind || isProject) { // namespace/NAME is an object, which may come or have gone
 		c.Term.Say("waiting for the apps of the project %s", project)
 		return projectGoals(ctx, c, project, condition)
 	}
