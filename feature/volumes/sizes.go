@@ -3,12 +3,14 @@ package volumes
 import (
 	"context"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sync/singleflight"
+	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/kinds/volume/record"
 )
@@ -64,6 +66,24 @@ func (c *counts) start(k disk, d *record.Data) <-chan singleflight.Result {
 	})
 }
 
+// flush writes a file system's cached data to its disk, and waits for that until the context ends. Until then, XFS counts several
+// further blocks for each new file as used, so small files seem to take six times their space.
+func (c *counts) flush(ctx context.Context, k disk) {
+	flushed := c.running.DoChan(string(k), func() (any, error) {
+		dir, err := os.Open(k.at("fs"))
+		if err != nil {
+			return nil, err
+		}
+		defer dir.Close()
+		return nil, unix.Syncfs(int(dir.Fd()))
+	})
+
+	select {
+	case <-flushed: // after a failure, the figure is only higher
+	case <-ctx.Done():
+	}
+}
+
 // prune forgets the data that a record no longer has.
 func (c *counts) prune(r *record.Record) {
 	for name := range c.last.Range {
@@ -78,6 +98,9 @@ func (c *counts) prune(r *record.Record) {
 func (n *volumeDir) listedUsage(ctx context.Context, d *record.Data, began time.Time, exact bool) (bytes int64, counted time.Time) {
 	k := n.disk(d)
 	if k.sized() {
+		if exact && d.Role == record.Home {
+			n.counts.flush(ctx, k)
+		}
 		return k.usage(), time.Time{}
 	}
 
