@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	deploymentkind "starling.dev/starling/kinds/deployment"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer/engine"
 )
@@ -50,14 +51,29 @@ func TestARevisionThatNeverListensIsRolledBack(t *testing.T) {
 	c.watchPorts(10*time.Second, "old")
 
 	c.mustApply(1, taggedWeb("deaf", "replicas: 2", "ports: {http: 80}"))
-	c.watchPorts(2*podkind.OpeningTime, "old")
+	c.watchPorts(podkind.OpeningTime-time.Second, "old")
 	c.wantPods(1, "0:old", "1:old", "2:deaf")
 
-	c.run(2 * time.Minute)
+	c.watchPorts(podkind.OpeningTime+10*time.Second, "old")
 	c.wantPods(1, "0:old", "1:old")
 	seen := c.deployment(1)
 	if trouble := seen.Eval.Trouble(); trouble.Code != api.RolledBack || !strings.Contains(trouble.Message, "port http") {
 		t.Errorf("the deployment has the trouble %+v", trouble)
+	}
+}
+
+func TestARevisionThatNeverListensStopsItsRolloutIfThereIsNoWayBack(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(3 * time.Second)
+	c.mustApply(1, taggedWeb("old", "replicas: 2, rollback: 0s", "ports: {http: 80}"))
+	c.watchPorts(10*time.Second, "old")
+
+	c.mustApply(1, taggedWeb("deaf", "replicas: 2, rollback: 0s", "ports: {http: 80}"))
+	c.watchPorts(3*podkind.OpeningTime, "old")
+	c.wantPods(1, "0:old", "1:old", "2:deaf")
+	seen := c.deployment(1)
+	if step, _ := seen.Eval.Step(deploymentkind.StepPods); !strings.Contains(step.Message, "port http") {
+		t.Errorf("the rollout says %q", step.Message)
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
+// stepPorts stands for the step that fails in a deaf pod. Its trial fails at once, since it has had its time.
+const stepPorts = "ports"
+
 // failDeaf treats some pods as if their readiness probes failed: those with an unproven template that have opened no port in their time,
 // although all pods with proven templates have a declared one open.
 func failDeaf(o *lifecycle.Object, pods []lifecycle.ChildState) {
@@ -42,5 +45,5 @@ func failDeaf(o *lifecycle.Object, pods []lifecycle.ChildState) {
 
 func deafness(port string) lifecycle.StepState {
 	const text = "it has not opened its port %s, as the pods before it did; if it needs longer, or no port, give it a readiness probe"
-	return lifecycle.StepState{Step: "ready", Code: api.ReadinessFailed, Message: fmt.Sprintf(text, port)}
+	return lifecycle.StepState{Step: stepPorts, Code: api.ReadinessFailed, Message: fmt.Sprintf(text, port)}
 }

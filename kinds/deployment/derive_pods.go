@@ -41,7 +41,7 @@ func (d deriver) podStates(r revisions, machines map[int]string, hasMoves bool) 
 			}
 		}
 
-		if r.canRollBack() {
+		if r.canRollBack() || child.Trouble.Step == stepPorts {
 			s.Trouble = troubleOf(child, c)
 		}
 		s.SkipsJob = r.AwaitedJob != "" && skipsJob(child, r.Newest)
@@ -168,7 +168,8 @@ func troubleOf(p lifecycle.ChildState, c lifecycle.Cluster) trouble {
 		message += pod.LastLines + endOf(output)
 	}
 	hasOneTry := fields.PodSpec(p.Object.Fields).Restart() == host.RestartOnInterruption
-	return trouble{Message: message, CrashLoop: blame == CrashLoop || (hasOneTry && pod.Finished(p.Object, c))}
+	isFinal := blame == CrashLoop || p.Trouble.Step == stepPorts || (hasOneTry && pod.Finished(p.Object, c))
+	return trouble{Message: message, CrashLoop: isFinal}
 }
 
 // endOf returns the end of some lines of output. It begins with a newline, and with a whole line if one fits.

@@ -67,8 +67,11 @@ func (p progress) done() bool {
 // describe says why the pods are not done.
 func (p progress) describe(s state, goal []hash) string {
 	moving := count(s.Slots, func(pod slot) bool { return pod.awaitsTurn() || pod.moving() })
+	hopeless := slices.IndexFunc(s.Slots, func(pod slot) bool { return pod.Trouble.CrashLoop })
 
 	switch {
+	case hopeless >= 0 && !s.Revisions.canRollBack():
+		return s.Slots[hopeless].Trouble.Message
 	case p.AwaitsJob:
 		return fmt.Sprintf("the pods keep their revision until %s has succeeded", s.Revisions.AwaitedJob)
 	case p.Extra > 0 && moving == 1:

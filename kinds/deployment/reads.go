@@ -123,7 +123,8 @@ type podState struct {
 	JustStarted bool `path:"young"`
 	// Proving is true if it is ready with an unproven template, but has not passed all its probes, or has just started.
 	Proving bool `path:"proving"`
-	// Trouble is zero unless the pod fails in a way that its revision may be to blame for. Derived while a trial can fail.
+	// Trouble is zero unless the pod fails in a way that its revision may be to blame for. Derived while a trial can fail, and for a
+	// deaf pod.
 	Trouble trouble
 	// KeepsFailing is true if it does not serve, and is unlikely to with its own template. Derived while there is a surge pod.
 	KeepsFailing bool `path:"failing"`
@@ -136,7 +137,7 @@ type podState struct {
 // trouble is the failure of a pod.
 type trouble struct {
 	Message string `path:"trouble"`
-	// CrashLoop is true once a container has exited [crashes] times in a row, or has failed and gets no second try.
+	// CrashLoop is true once a container has exited [crashes] times in a row, has failed and gets no second try, or is deaf.
 	CrashLoop bool `path:"crashes,always"`
 }
 

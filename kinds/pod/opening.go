@@ -16,8 +16,8 @@ import (
 // A container without a probe is ready from its start, since it may never use its ports. But its machine watches them, so that
 // services and rollouts can wait for a program that is slow to open them.
 
-// OpeningTime is how long after its start a container's ports are awaited.
-const OpeningTime = time.Minute
+// OpeningTime is how long after its start a container's ports are awaited. By default, a probe may fail for as long in a rollout.
+const OpeningTime = 2 * time.Minute
 
 // AnyPort is the name of the watched port of a deployment's pod that declares none. Every TCP port counts for it.
 const AnyPort = "*"
@@ -47,6 +47,8 @@ type PortWatch struct {
 	Run     string
 	Started time.Time
 	Ports   map[string]uint16 // by name
+	// isProbed is true if a probe covers another container.
+	isProbed bool
 }
 
 // WatchedPorts returns the ports that a pod's machine watches. A pod that may sleep has none, since its gate holds connections.
@@ -57,6 +59,7 @@ func WatchedPorts(o *lifecycle.Object) (w PortWatch) {
 	for name, state := range containerStatuses(status).All() {
 		ports, hasGate := portsOfContainer(o.Fields, status, name), HasGate(o.Fields, name)
 		isDeclared = isDeclared || hasGate || len(ports) > 0
+		w.isProbed = w.isProbed || hasGate
 
 		switch {
 		case state.PID() == 0 || hasGate:
@@ -165,6 +168,7 @@ func Opening(o *lifecycle.Object) (s service.Opening) {
 	}
 
 	r, w := codec.Decode[openingOutputs](ready).Opening, WatchedPorts(o)
+	s.Probed = w.isProbed
 	if r.Run == w.Run { // a quick restart doesn't make the step ready decide again
 		s.Open, s.Closed = slices.Collect(strings.FieldsSeq(r.Open)), slices.Collect(strings.FieldsSeq(r.Closed))
 	}

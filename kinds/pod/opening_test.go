@@ -33,18 +33,18 @@ func TestPortsAreAwaitedUntilTheyOpenOrHaveHadTheirTime(t *testing.T) {
 		o.Results["ready"] = lifecycle.Result{Outputs: codec.Encode(openingOutputs{report})}
 	}
 
-	check("on a machine that watches no ports", "{Open:[] Awaited:[] Closed:[]}")
+	check("on a machine that watches no ports", "{Open:[] Awaited:[] Closed:[] Probed:false}")
 	record(time.Second, 80)
-	check("after a second", "{Open:[http] Awaited:[admin] Closed:[]}")
+	check("after a second", "{Open:[http] Awaited:[admin] Closed:[] Probed:true}")
 	record(OpeningTime, 80)
-	check("after their time", "{Open:[http] Awaited:[] Closed:[admin]}")
+	check("after their time", "{Open:[http] Awaited:[] Closed:[admin] Probed:true}")
 	if isFinal {
 		t.Error("the watch ends although a port may still open")
 	}
 	record(time.Hour, 81)
-	check("when one opens late, and the other pauses", "{Open:[admin http] Awaited:[] Closed:[]}")
+	check("when one opens late, and the other pauses", "{Open:[admin http] Awaited:[] Closed:[] Probed:true}")
 	container["status.containers.app.pid"] = "9"
-	check("after a restart", "{Open:[] Awaited:[admin http] Closed:[]}")
+	check("after a restart", "{Open:[] Awaited:[admin http] Closed:[] Probed:true}")
 }
 
 func TestAnyPortCountsInAReplicaThatDeclaresNone(t *testing.T) {

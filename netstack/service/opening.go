@@ -7,6 +7,8 @@ import "slices"
 type Opening struct {
 	// Awaited may open at any moment, and Closed have had their time.
 	Open, Awaited, Closed []string `json:",omitempty"`
+	// Probed is true if another container has a probe.
+	Probed bool `json:",omitempty"`
 }
 
 // UsualPorts returns the ports that a new pod is expected to open, beside some others. Each is open in one of them, and has stayed
@@ -40,8 +42,10 @@ func (o Opening) Lacks(usual []string) bool {
 	return slices.ContainsFunc(o.Awaited, func(name string) bool { return slices.Contains(usual, name) })
 }
 
-// IsDeaf reports whether the pod has watched ports, and none of them is open.
-func (o Opening) IsDeaf() bool { return len(o.Open) == 0 && len(o.Awaited)+len(o.Closed) > 0 }
+// IsDeaf reports whether the pod has watched ports, and neither they nor a probe show that it accepts connections.
+func (o Opening) IsDeaf() bool {
+	return !o.Probed && len(o.Open) == 0 && len(o.Awaited)+len(o.Closed) > 0
+}
 
 // laggards returns a test for those of some pods that would refuse connections which the others accept.
 func laggards(pods []Pod) func(Pod) bool {

@@ -18,6 +18,7 @@ func TestAPodGetsNoConnectionsBeforeItHasOpenedTheUsualPorts(t *testing.T) {
 		"one port of two is late":    {[]Opening{{Open: both}, {Open: http, Awaited: both[:1]}}, "a"},
 		"an unused port":             {[]Opening{{Open: http, Closed: both[:1]}, {Open: http, Awaited: both[:1]}}, "ab"},
 		"a port of the leader alone": {[]Opening{{Open: http}, {Closed: http}, {Awaited: http}}, "a"},
+		"a sidecar of the leader":    {[]Opening{{Open: http, Probed: true}, {Closed: http, Probed: true}}, "ab"},
 		"one never opens its port":   {[]Opening{{Open: http}, {Closed: http}}, "a"},
 		"none does":                  {[]Opening{{Closed: http}, {Closed: http}}, "ab"},
 		"a pod that is not watched":  {[]Opening{{Open: http}, {}}, "ab"},
