@@ -120,7 +120,7 @@ var own = append(podset.Own{
 		Doc: "The loop whose status.loops.LOOP.replicas replaces spec.replicas, such as an autoscaler. Until it has written one, and when this field is removed, spec.replicas counts."},
 	{Path: "spec.rounding", Type: api.TypeString, Default: `"nearest"`, Enum: []string{RoundNearest, RoundUp, RoundDown},
 		Doc: "How the number of pods that run the newest revision is rounded; nearest rounds one half up."},
-	{Path: fieldSurge, Type: api.TypeInt, Computed: "a quarter of the replicas, rounded up; 1 with volumes, or with new resources or placement",
+	{Path: fieldSurge, Type: api.TypeInt, Computed: "a quarter of the replicas, rounded up; 1 with volumes, new resources or new placement",
 		Doc: "How many pods more than replicas there may be at any instant while pods change or move. These pods try a new revision " +
 			"first. There are none if the pods have volumes, except with spec.shareVolumes. Nor are there any if a host port, the " +
 			"machine's network or spec.apart calls for a spare machine, and there is none."},
