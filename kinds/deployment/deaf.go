@@ -15,7 +15,7 @@ import (
 const stepPorts = "ports"
 
 // failDeaf treats some pods as if their readiness probes failed: those with an unproven template that have opened no port in their time,
-// although all pods with proven templates have a declared one open.
+// although a declared one is usual among the pods with proven templates.
 func failDeaf(o *lifecycle.Object, pods []lifecycle.ChildState) {
 	if !slices.ContainsFunc(pods, func(p lifecycle.ChildState) bool { return pod.MayBeDeaf(p.Object) }) {
 		return

@@ -8,7 +8,7 @@ import (
 )
 
 // Release 0.4.0 began no new segment when the clock stepped back.
-func TestARangeMissesNoLineInASegmentOfTheLastRelease(t *testing.T) {
+func TestARangeMissesNoLineInAnUnsortedSegment(t *testing.T) {
 	dir, start := t.TempDir(), time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	var data []byte
 	var times []time.Time
@@ -23,7 +23,6 @@ func TestARangeMissesNoLineInASegmentOfTheLastRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	bad := 0
 	for second := 2940; second < 3000; second++ {
 		since := start.Add(time.Duration(second) * time.Second)
 		until := since.Add(10 * time.Second)
@@ -50,10 +49,7 @@ func TestARangeMissesNoLineInASegmentOfTheLastRelease(t *testing.T) {
 			}
 		}
 		if got != want {
-			if bad++; bad == 1 {
-				t.Errorf("from second %d: %d of %d lines", second, got, want)
-			}
+			t.Fatalf("from second %d: %d of %d lines", second, got, want)
 		}
 	}
-	t.Logf("%d of 60 ranges miss lines", bad)
 }
