@@ -240,7 +240,7 @@ var codes = []Code{
 	{ValueUnavailable, "A value of a config or secret has not reached this machine, or was erased.", "Bring back the machine on which it was set, or set it again."},
 	{VolumeAlone, "A synchronous volume has no copy now. Its pods go on, but it can't fail over.",
 		"Bring back the machine with its copy, or fix the cause in the message. Another machine replaces one that is silent for 5m."},
-	{VolumeConverting, "The pods of a volume are stopped while sync is turned on or off.",
+	{VolumeConverting, "The pods of a volume are stopped while sync is turned on or off, or `peer volume convert` ends.",
 		"Wait. If it lasts, `peer why` of the volume names the cause, and the earlier value of sync starts the pods again."},
 	{VolumeFailed, "The file system of a volume has stopped after an I/O error, so its pods can't read or write.",
 		"It is mounted again within a minute, or with `peer restart`; its pods restart. Programs and other pods that hold its files " +

@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/volumes"
@@ -22,7 +21,6 @@ import (
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/store"
 	"starling.dev/starling/peer/voters"
@@ -49,11 +47,6 @@ func newSyncStore(d *Daemon) *volumes.SyncStore {
 		LeaseEnded: func(ctx context.Context, id string) bool {
 			_, err := d.leases.Await(ctx, id)
 			return err != nil && ctx.Err() == nil && time.Since(started) > voters.LeaseLength // the last peer's lease may last so long
-		},
-		Again: func(ctx context.Context, key api.Key, step string) {
-			ctx, cancel := context.WithTimeout(ctx, time.Second) // the steps also repeat by themselves
-			defer cancel()
-			d.core.Post(ctx, engine.Again{Key: key, Step: step})
 		},
 	})
 }

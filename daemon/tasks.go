@@ -99,6 +99,7 @@ func (d *Daemon) podTasks() []Task {
 		named("settings", sources.SettingsWatcher{Core: d.core, List: []sources.Setting{d.puller.Setting(), shippingSetting(d.shipper)}}.Run),
 		named("log shipping", d.shipper.Run),
 		named("volumes", d.volumes.Run),
+		named("history of volumes", d.volumes.RunHistory),
 		named("usage", d.meter.Run),
 	}
 	if d.containerd != nil {

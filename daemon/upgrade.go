@@ -21,7 +21,7 @@ func (d *Daemon) buildUpgrader(context.Context) error {
 		Machines: peers.Upgrades, Turned: d.core.Turned, Sources: peers.ReleaseSources, Log: d.cfg.Logger.With("part", "upgrade"),
 		Health:  func(ctx context.Context) (*apiv1.HealthResponse, error) { return d.api.Health(ctx, nil) },
 		Changed: func() { d.core.Post(context.Background(), engine.Again{Key: d.home.SelfKey(), Step: "inventory"}) },
-		Accept:  downgrade.Guard{Core: d.core}.Accept,
+		Accept:  downgrade.Guard{Core: d.core, Volumes: d.volumes}.Accept,
 	})
 	d.facts.Upgrade = d.upgrader.Report
 	return nil

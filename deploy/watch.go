@@ -82,6 +82,7 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 	w.progress = time.Now()
 	w.transfers = w.progress
 	unsteady, heard := w.progress, w.progress
+	var last verdict.State
 	for pause := poll; syncs.After(ctx, pause); {
 		began := time.Now()
 		workloads, pods, err := w.read(ctx)
@@ -101,8 +102,10 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 			continue
 		}
 		heard = time.Now()
+		state, before := verdict.State(v.GetState()), last
+		last = state
 
-		switch state := verdict.State(v.GetState()); {
+		switch {
 		case state.HasFailed():
 			return w.explain(ctx, v, workloads, pods), ctx.Err()
 		case state.IsNotInForce():
@@ -113,6 +116,7 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 			unsteady, w.progress = heard, heard
 		case !state.Runs():
 			unsteady = heard
+		case !before.Runs(): // the pods were read before this verdict, so they may not have started yet
 		default:
 			failed, isOver := w.isSteady(pods, heard.Sub(unsteady))
 			if isOver && v.GetReason() != "" {

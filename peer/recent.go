@@ -29,7 +29,7 @@ func (c *Core) RecentImages() (refs []string) {
 				continue
 			}
 			if seen, ok := c.engine.Folded(o); ok {
-				refs = append(refs, recentImagesOf(seen)...)
+				refs = append(refs, imagesIn(seen, recentRevisions(seen))...)
 			}
 		}
 	}
@@ -43,9 +43,31 @@ func (c *Core) wasJustDeleted(o *crdt.Object) bool {
 	})
 }
 
-func recentImagesOf(w engine.Seen) (refs []string) {
+// ImagesOf is like [Core.RecentImages], for some revisions of one workload.
+func ImagesOf(c *Core, o *crdt.Object, revs []crdt.Rev) []string {
+	if len(revs) == 0 {
+		return nil
+	}
+	seen, ok := c.engine.Folded(o)
+	if !ok {
+		return nil
+	}
+	return imagesIn(seen, withSpecs(o, revs))
+}
+
+// withSpecs returns those of some revisions whose specs are known.
+func withSpecs(o *crdt.Object, revs []crdt.Rev) (list []lifecycle.Revision) {
+	for _, rev := range revs {
+		if spec, err := o.SpecAt(rev.Change); err == nil {
+			list = append(list, lifecycle.Revision{Number: rev.Number, Fields: spec})
+		}
+	}
+	return list
+}
+
+func imagesIn(w engine.Seen, revisions []lifecycle.Revision) (refs []string) {
 	status, loop := w.Object.Status(), podkind.DigestLoop(w.Kind.Table)
-	for _, r := range recentRevisions(w) {
+	for _, r := range revisions {
 		for _, container := range r.Fields.Keys("spec.containers") {
 			tag := update.Tag(r.Fields, container)
 			if tag == "" {
@@ -63,13 +85,8 @@ func recentImagesOf(w engine.Seen) (refs []string) {
 }
 
 // recentRevisions returns a workload's last revisions, its last rollouts, and the one that has last passed its trial.
-func recentRevisions(w engine.Seen) (list []lifecycle.Revision) {
-	for _, rev := range lastRevs(w.Folded, keptRevs) {
-		if spec, err := w.Folded.SpecAt(rev.Change); err == nil {
-			list = append(list, lifecycle.Revision{Number: rev.Number, Fields: spec})
-		}
-	}
-
+func recentRevisions(w engine.Seen) []lifecycle.Revision {
+	list := withSpecs(w.Folded, lastRevs(w.Folded, keptRevs))
 	passed := uint64(w.Object.Status().Int("status.trial.passed"))
 	for i, r := range w.Object.Revisions.Earlier() {
 		if i < keptRollouts || r.Number == passed {

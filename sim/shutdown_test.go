@@ -61,14 +61,17 @@ func TestNoFailoverToTheCopyFromBeforeTheFirstStart(t *testing.T) {
 }
 
 func TestTheFirstCopiesComeSoon(t *testing.T) {
-	s := newScenario(t, 3, rarelyCopied+appWith(mounting))
-	copiesIn := func(d time.Duration) int {
-		before := s.figures.Sometimes["a volume is copied"]
-		s.runFor(d)
-		return s.figures.Sometimes["a volume is copied"] - before
-	}
-	if early, later := copiesIn(10*time.Minute), copiesIn(10*time.Minute); early != 5 || later != 2 {
-		t.Errorf("%d copies at first, and %d later; want 5 and 2", early, later)
+	slow := strings.Replace(rarelyCopied, "copies: 1", "copies: 1, every: 5m", 1)
+	for spec, want := range map[string][2]int{rarelyCopied: {40, 40}, slow: {5, 2}} {
+		s := newScenario(t, 3, spec+appWith(mounting))
+		copiesIn := func(d time.Duration) int {
+			before := s.figures.Sometimes["a volume is copied"]
+			s.runFor(d)
+			return s.figures.Sometimes["a volume is copied"] - before
+		}
+		if got := [2]int{copiesIn(10 * time.Minute), copiesIn(10 * time.Minute)}; got != want {
+			t.Errorf("%s gets %v copies in its first and its second ten minutes; want %v", spec, got, want)
+		}
 	}
 }
 

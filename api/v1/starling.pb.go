@@ -10057,6 +10057,7 @@ func (x *ExportSecretResponse) GetSalted() [][]byte {
 type VolumesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	CountIn       []string               `protobuf:"bytes,1,rep,name=count_in,json=countIn,proto3" json:"count_in,omitempty"` // the namespaces in which all files are counted again, or "*"; see VolumeData.counted_ms
+	PastOf        *Key                   `protobuf:"bytes,2,opt,name=past_of,json=pastOf,proto3" json:"past_of,omitempty"`    // list only this volume, or without a name those of the namespace, and add the timed snapshots
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10094,6 +10095,13 @@ func (*VolumesRequest) Descriptor() ([]byte, []int) {
 func (x *VolumesRequest) GetCountIn() []string {
 	if x != nil {
 		return x.CountIn
+	}
+	return nil
+}
+
+func (x *VolumesRequest) GetPastOf() *Key {
+	if x != nil {
+		return x.PastOf
 	}
 	return nil
 }
@@ -10156,7 +10164,7 @@ type VolumeData struct {
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | sync copy | empty | partial | set aside | deleted | snapshot | discarded
+	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | sync copy | empty | partial | set aside | deleted | snapshot | timed snapshot | discarded
 	Generation    int64                  `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
 	TimeMs        int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it was last current, if that is known
 	Dir           string                 `protobuf:"bytes,7,opt,name=dir,proto3" json:"dir,omitempty"`
@@ -10169,6 +10177,9 @@ type VolumeData struct {
 	Sync          string                 `protobuf:"bytes,14,opt,name=sync,proto3" json:"sync,omitempty"`                                   // of a synchronous volume's disk: in sync | catching up | alone | behind | unknown
 	SyncPercent   int64                  `protobuf:"varint,15,opt,name=sync_percent,json=syncPercent,proto3" json:"sync_percent,omitempty"` // how much of the data the copy is known to have
 	CountedMs     int64                  `protobuf:"varint,16,opt,name=counted_ms,json=countedMs,proto3" json:"counted_ms,omitempty"`       // when the files of a volume without a size were counted for used; 0 if used is current
+	UntilMs       int64                  `protobuf:"varint,17,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`             // a timed snapshot was still current then; a copy had arrived by then
+	Own           int64                  `protobuf:"varint,18,opt,name=own,proto3" json:"own,omitempty"`                                    // the part of a timed snapshot that the next one does not share
+	BeganMs       []int64                `protobuf:"varint,19,rep,packed,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`      // when the volume was created with this data, or was set back to it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10315,14 +10326,38 @@ func (x *VolumeData) GetCountedMs() int64 {
 	return 0
 }
 
+func (x *VolumeData) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
+func (x *VolumeData) GetOwn() int64 {
+	if x != nil {
+		return x.Own
+	}
+	return 0
+}
+
+func (x *VolumeData) GetBeganMs() []int64 {
+	if x != nil {
+		return x.BeganMs
+	}
+	return nil
+}
+
 type TakeSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Tag   string                 `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"`   // identifies the snapshot; empty: take none
 	Fork  string                 `protobuf:"bytes,3,opt,name=fork,proto3" json:"fork,omitempty"` // the data is for the volume of the same name in this namespace
 	// Only with fork: the data is that of the last backup, or of the last one before a time.
-	FromBackup    bool  `protobuf:"varint,4,opt,name=from_backup,json=fromBackup,proto3" json:"from_backup,omitempty"`
-	BeforeMs      int64 `protobuf:"varint,5,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	FromBackup    bool   `protobuf:"varint,4,opt,name=from_backup,json=fromBackup,proto3" json:"from_backup,omitempty"`
+	BeforeMs      int64  `protobuf:"varint,5,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	Data          string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`    // copy this earlier state, named as in VolumeData, and not the present one
+	Size          int64  `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"`   // with data and fork: the size of the fork's volume
+	Timed         bool   `protobuf:"varint,8,opt,name=timed,proto3" json:"timed,omitempty"` // add the snapshot to the histories of the volume's project; without a tag, fail unless the volume has one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10392,24 +10427,46 @@ func (x *TakeSnapshotRequest) GetBeforeMs() int64 {
 	return 0
 }
 
+func (x *TakeSnapshotRequest) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *TakeSnapshotRequest) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *TakeSnapshotRequest) GetTimed() bool {
+	if x != nil {
+		return x.Timed
+	}
+	return false
+}
+
 // A fork that exists keeps its specs and data, and the settings that the request lacks.
 type ForkRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
-	PlanOnly      bool                   `protobuf:"varint,4,opt,name=plan_only,json=planOnly,proto3" json:"plan_only,omitempty"`
-	Data          ForkData               `protobuf:"varint,5,opt,name=data,proto3,enum=starling.v1.ForkData" json:"data,omitempty"`
-	BeforeMs      int64                  `protobuf:"varint,6,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"` // backups are the last ones before this time; 0: the last ones
-	Refresh       bool                   `protobuf:"varint,7,opt,name=refresh,proto3" json:"refresh,omitempty"`                   // replace the data of a fork that exists
-	Lift          bool                   `protobuf:"varint,8,opt,name=lift,proto3" json:"lift,omitempty"`                         // make the fork an ordinary project; only name and author count
-	Hosts         []string               `protobuf:"bytes,9,rep,name=hosts,proto3" json:"hosts,omitempty"`                        // HOST or SOURCE-HOST=HOST; "none" removes all
-	Allow         []string               `protobuf:"bytes,10,rep,name=allow,proto3" json:"allow,omitempty"`                       // further destinations; "none" removes those before it
-	Public        *bool                  `protobuf:"varint,11,opt,name=public,proto3,oneof" json:"public,omitempty"`
-	LifetimeMs    *int64                 `protobuf:"varint,12,opt,name=lifetime_ms,json=lifetimeMs,proto3,oneof" json:"lifetime_ms,omitempty"` // 0: it has no end
-	SleepMs       *int64                 `protobuf:"varint,13,opt,name=sleep_ms,json=sleepMs,proto3,oneof" json:"sleep_ms,omitempty"`          // 0: never; by default 15 minutes
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Source          string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Name            string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Author          string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	PlanOnly        bool                   `protobuf:"varint,4,opt,name=plan_only,json=planOnly,proto3" json:"plan_only,omitempty"`
+	Data            ForkData               `protobuf:"varint,5,opt,name=data,proto3,enum=starling.v1.ForkData" json:"data,omitempty"`
+	BeforeMs        int64                  `protobuf:"varint,6,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"` // the fork gets the data and the specs from just before this time; 0: the latest
+	Refresh         bool                   `protobuf:"varint,7,opt,name=refresh,proto3" json:"refresh,omitempty"`                   // replace the data of a fork that exists
+	Lift            bool                   `protobuf:"varint,8,opt,name=lift,proto3" json:"lift,omitempty"`                         // make the fork an ordinary project; only name and author count
+	Hosts           []string               `protobuf:"bytes,9,rep,name=hosts,proto3" json:"hosts,omitempty"`                        // HOST or SOURCE-HOST=HOST; "none" removes all
+	Allow           []string               `protobuf:"bytes,10,rep,name=allow,proto3" json:"allow,omitempty"`                       // further destinations; "none" removes those before it
+	Public          *bool                  `protobuf:"varint,11,opt,name=public,proto3,oneof" json:"public,omitempty"`
+	LifetimeMs      *int64                 `protobuf:"varint,12,opt,name=lifetime_ms,json=lifetimeMs,proto3,oneof" json:"lifetime_ms,omitempty"`            // 0: it has no end
+	SleepMs         *int64                 `protobuf:"varint,13,opt,name=sleep_ms,json=sleepMs,proto3,oneof" json:"sleep_ms,omitempty"`                     // 0: never; by default 15 minutes
+	BackupsBeforeMs int64                  `protobuf:"varint,14,opt,name=backups_before_ms,json=backupsBeforeMs,proto3" json:"backups_before_ms,omitempty"` // a later limit than before_ms for backups; 0: the same
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ForkRequest) Reset() {
@@ -10533,11 +10590,18 @@ func (x *ForkRequest) GetSleepMs() int64 {
 	return 0
 }
 
+func (x *ForkRequest) GetBackupsBeforeMs() int64 {
+	if x != nil {
+		return x.BackupsBeforeMs
+	}
+	return 0
+}
+
 type ForkResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Existed       bool                   `protobuf:"varint,1,opt,name=existed,proto3" json:"existed,omitempty"`
 	Objects       []*Key                 `protobuf:"bytes,2,rep,name=objects,proto3" json:"objects,omitempty"`                                                                             // that it gets from the source
-	Volumes       []*VolumeSnapshot      `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`                                                                             // the data that it gets, by the source's volumes; time_ms is that of a backup
+	Volumes       []*VolumeSnapshot      `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`                                                                             // the data that it gets, by the source's volumes; time_ms is 0 for the present data in a plan
 	Notes         []string               `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`                                                                                 // how it differs from the source
 	Settings      map[string]string      `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the fields of its Namespace below lifecycle.fork
 	Applied       *ApplyResponse         `protobuf:"bytes,6,opt,name=applied,proto3" json:"applied,omitempty"`                                                                             // empty in a plan
@@ -10638,6 +10702,7 @@ type VolumeSnapshot struct {
 	Needs         int64  `protobuf:"varint,8,opt,name=needs,proto3" json:"needs,omitempty"`    // on the machine's disk
 	Spare         int64  `protobuf:"varint,9,opt,name=spare,proto3" json:"spare,omitempty"`    // the space that is available there
 	Evicts        string `protobuf:"bytes,10,opt,name=evicts,proto3" json:"evicts,omitempty"`  // the name of an older snapshot that is deleted for it
+	Kind          string `protobuf:"bytes,11,opt,name=kind,proto3" json:"kind,omitempty"`      // where an earlier state comes from: backup, or the role of the data; "timed snapshot" if one is added
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10738,6 +10803,13 @@ func (x *VolumeSnapshot) GetSpare() int64 {
 func (x *VolumeSnapshot) GetEvicts() string {
 	if x != nil {
 		return x.Evicts
+	}
+	return ""
+}
+
+func (x *VolumeSnapshot) GetKind() string {
+	if x != nil {
+		return x.Kind
 	}
 	return ""
 }
@@ -10859,7 +10931,7 @@ type DuplicateDataRequest struct {
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"` // as in VolumeData
-	Into          string                 `protobuf:"bytes,4,opt,name=into,proto3" json:"into,omitempty"` // the name of the other volume
+	Into          string                 `protobuf:"bytes,4,opt,name=into,proto3" json:"into,omitempty"` // the name of the volume that gets the copy, which may be the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10966,6 +11038,102 @@ func (x *DuplicateDataResponse) GetName() string {
 	return ""
 }
 
+type ConvertVolumeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"` // its home
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConvertVolumeRequest) Reset() {
+	*x = ConvertVolumeRequest{}
+	mi := &file_starling_proto_msgTypes[140]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConvertVolumeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConvertVolumeRequest) ProtoMessage() {}
+
+func (x *ConvertVolumeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[140]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConvertVolumeRequest.ProtoReflect.Descriptor instead.
+func (*ConvertVolumeRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{140}
+}
+
+func (x *ConvertVolumeRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ConvertVolumeRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+type ConvertVolumeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Converted     bool                   `protobuf:"varint,1,opt,name=converted,proto3" json:"converted,omitempty"` // false if it needed no conversion
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConvertVolumeResponse) Reset() {
+	*x = ConvertVolumeResponse{}
+	mi := &file_starling_proto_msgTypes[141]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConvertVolumeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConvertVolumeResponse) ProtoMessage() {}
+
+func (x *ConvertVolumeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[141]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConvertVolumeResponse.ProtoReflect.Descriptor instead.
+func (*ConvertVolumeResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{141}
+}
+
+func (x *ConvertVolumeResponse) GetConverted() bool {
+	if x != nil {
+		return x.Converted
+	}
+	return false
+}
+
 type BackupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -10979,7 +11147,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10991,7 +11159,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[140]
+	mi := &file_starling_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11004,7 +11172,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{140}
+	return file_starling_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -11052,7 +11220,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11064,7 +11232,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[141]
+	mi := &file_starling_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11077,7 +11245,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{141}
+	return file_starling_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -11105,7 +11273,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11117,7 +11285,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[142]
+	mi := &file_starling_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11130,7 +11298,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{142}
+	return file_starling_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -11164,7 +11332,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11176,7 +11344,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[143]
+	mi := &file_starling_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11189,7 +11357,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{143}
+	return file_starling_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *UserRole) GetRole() string {
@@ -11217,7 +11385,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11229,7 +11397,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[144]
+	mi := &file_starling_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11242,7 +11410,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{144}
+	return file_starling_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -11285,7 +11453,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11297,7 +11465,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[145]
+	mi := &file_starling_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11310,7 +11478,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{145}
+	return file_starling_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -11403,7 +11571,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11415,7 +11583,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[146]
+	mi := &file_starling_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11428,7 +11596,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{146}
+	return file_starling_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -11484,7 +11652,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11496,7 +11664,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[147]
+	mi := &file_starling_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11509,7 +11677,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{147}
+	return file_starling_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *UserInfo) GetName() string {
@@ -11590,7 +11758,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11602,7 +11770,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[148]
+	mi := &file_starling_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11615,7 +11783,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{148}
+	return file_starling_proto_rawDescGZIP(), []int{150}
 }
 
 type UsersResponse struct {
@@ -11629,7 +11797,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11641,7 +11809,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[149]
+	mi := &file_starling_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11654,7 +11822,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{149}
+	return file_starling_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -11692,7 +11860,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11704,7 +11872,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[150]
+	mi := &file_starling_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11717,7 +11885,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{150}
+	return file_starling_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -11766,7 +11934,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11778,7 +11946,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[151]
+	mi := &file_starling_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11791,7 +11959,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{151}
+	return file_starling_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -11825,7 +11993,7 @@ type ConfirmDrainRequest struct {
 
 func (x *ConfirmDrainRequest) Reset() {
 	*x = ConfirmDrainRequest{}
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11837,7 +12005,7 @@ func (x *ConfirmDrainRequest) String() string {
 func (*ConfirmDrainRequest) ProtoMessage() {}
 
 func (x *ConfirmDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[152]
+	mi := &file_starling_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11850,7 +12018,7 @@ func (x *ConfirmDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDrainRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmDrainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{152}
+	return file_starling_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ConfirmDrainRequest) GetPodId() string {
@@ -11875,7 +12043,7 @@ type ConfirmDrainResponse struct {
 
 func (x *ConfirmDrainResponse) Reset() {
 	*x = ConfirmDrainResponse{}
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11887,7 +12055,7 @@ func (x *ConfirmDrainResponse) String() string {
 func (*ConfirmDrainResponse) ProtoMessage() {}
 
 func (x *ConfirmDrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[153]
+	mi := &file_starling_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11900,7 +12068,7 @@ func (x *ConfirmDrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDrainResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmDrainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{153}
+	return file_starling_proto_rawDescGZIP(), []int{155}
 }
 
 type AwaitRequestsRequest struct {
@@ -11912,7 +12080,7 @@ type AwaitRequestsRequest struct {
 
 func (x *AwaitRequestsRequest) Reset() {
 	*x = AwaitRequestsRequest{}
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11924,7 +12092,7 @@ func (x *AwaitRequestsRequest) String() string {
 func (*AwaitRequestsRequest) ProtoMessage() {}
 
 func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[154]
+	mi := &file_starling_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11937,7 +12105,7 @@ func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{154}
+	return file_starling_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *AwaitRequestsRequest) GetPodId() string {
@@ -11955,7 +12123,7 @@ type AwaitRequestsResponse struct {
 
 func (x *AwaitRequestsResponse) Reset() {
 	*x = AwaitRequestsResponse{}
-	mi := &file_starling_proto_msgTypes[155]
+	mi := &file_starling_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11967,7 +12135,7 @@ func (x *AwaitRequestsResponse) String() string {
 func (*AwaitRequestsResponse) ProtoMessage() {}
 
 func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[155]
+	mi := &file_starling_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11980,7 +12148,7 @@ func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{155}
+	return file_starling_proto_rawDescGZIP(), []int{157}
 }
 
 type AwaitMaintenanceRequest struct {
@@ -11995,7 +12163,7 @@ type AwaitMaintenanceRequest struct {
 
 func (x *AwaitMaintenanceRequest) Reset() {
 	*x = AwaitMaintenanceRequest{}
-	mi := &file_starling_proto_msgTypes[156]
+	mi := &file_starling_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12007,7 +12175,7 @@ func (x *AwaitMaintenanceRequest) String() string {
 func (*AwaitMaintenanceRequest) ProtoMessage() {}
 
 func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[156]
+	mi := &file_starling_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12020,7 +12188,7 @@ func (x *AwaitMaintenanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceRequest.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{156}
+	return file_starling_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AwaitMaintenanceRequest) GetKey() *Key {
@@ -12064,7 +12232,7 @@ type AwaitMaintenanceResponse struct {
 
 func (x *AwaitMaintenanceResponse) Reset() {
 	*x = AwaitMaintenanceResponse{}
-	mi := &file_starling_proto_msgTypes[157]
+	mi := &file_starling_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12076,7 +12244,7 @@ func (x *AwaitMaintenanceResponse) String() string {
 func (*AwaitMaintenanceResponse) ProtoMessage() {}
 
 func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[157]
+	mi := &file_starling_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12089,7 +12257,7 @@ func (x *AwaitMaintenanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitMaintenanceResponse.ProtoReflect.Descriptor instead.
 func (*AwaitMaintenanceResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{157}
+	return file_starling_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AwaitMaintenanceResponse) GetReplaced() bool {
@@ -12130,7 +12298,7 @@ type WakePodRequest struct {
 
 func (x *WakePodRequest) Reset() {
 	*x = WakePodRequest{}
-	mi := &file_starling_proto_msgTypes[158]
+	mi := &file_starling_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12142,7 +12310,7 @@ func (x *WakePodRequest) String() string {
 func (*WakePodRequest) ProtoMessage() {}
 
 func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[158]
+	mi := &file_starling_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12155,7 +12323,7 @@ func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
 func (*WakePodRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{158}
+	return file_starling_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *WakePodRequest) GetPodId() string {
@@ -12180,7 +12348,7 @@ type WakePodResponse struct {
 
 func (x *WakePodResponse) Reset() {
 	*x = WakePodResponse{}
-	mi := &file_starling_proto_msgTypes[159]
+	mi := &file_starling_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12192,7 +12360,7 @@ func (x *WakePodResponse) String() string {
 func (*WakePodResponse) ProtoMessage() {}
 
 func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[159]
+	mi := &file_starling_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12205,7 +12373,7 @@ func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
 func (*WakePodResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{159}
+	return file_starling_proto_rawDescGZIP(), []int{161}
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -13116,12 +13284,13 @@ const file_starling_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\".\n" +
 	"\x14ExportSecretResponse\x12\x16\n" +
-	"\x06salted\x18\x01 \x03(\fR\x06salted\"+\n" +
+	"\x06salted\x18\x01 \x03(\fR\x06salted\"V\n" +
 	"\x0eVolumesRequest\x12\x19\n" +
-	"\bcount_in\x18\x01 \x03(\tR\acountIn\"e\n" +
+	"\bcount_in\x18\x01 \x03(\tR\acountIn\x12)\n" +
+	"\apast_of\x18\x02 \x01(\v2\x10.starling.v1.KeyR\x06pastOf\"e\n" +
 	"\x0fVolumesResponse\x12+\n" +
 	"\x04data\x18\x01 \x03(\v2\x17.starling.v1.VolumeDataR\x04data\x12%\n" +
-	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x9f\x03\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xe7\x03\n" +
 	"\n" +
 	"VolumeData\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
@@ -13144,14 +13313,20 @@ const file_starling_proto_rawDesc = "" +
 	"\x04sync\x18\x0e \x01(\tR\x04sync\x12!\n" +
 	"\fsync_percent\x18\x0f \x01(\x03R\vsyncPercent\x12\x1d\n" +
 	"\n" +
-	"counted_ms\x18\x10 \x01(\x03R\tcountedMs\"\x9d\x01\n" +
+	"counted_ms\x18\x10 \x01(\x03R\tcountedMs\x12\x19\n" +
+	"\buntil_ms\x18\x11 \x01(\x03R\auntilMs\x12\x10\n" +
+	"\x03own\x18\x12 \x01(\x03R\x03own\x12\x19\n" +
+	"\bbegan_ms\x18\x13 \x03(\x03R\abeganMs\"\xdb\x01\n" +
 	"\x13TakeSnapshotRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03tag\x18\x02 \x01(\tR\x03tag\x12\x12\n" +
 	"\x04fork\x18\x03 \x01(\tR\x04fork\x12\x1f\n" +
 	"\vfrom_backup\x18\x04 \x01(\bR\n" +
 	"fromBackup\x12\x1b\n" +
-	"\tbefore_ms\x18\x05 \x01(\x03R\bbeforeMs\"\x9b\x03\n" +
+	"\tbefore_ms\x18\x05 \x01(\x03R\bbeforeMs\x12\x12\n" +
+	"\x04data\x18\x06 \x01(\tR\x04data\x12\x12\n" +
+	"\x04size\x18\a \x01(\x03R\x04size\x12\x14\n" +
+	"\x05timed\x18\b \x01(\bR\x05timed\"\xc7\x03\n" +
 	"\vForkRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -13167,7 +13342,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x06public\x18\v \x01(\bH\x00R\x06public\x88\x01\x01\x12$\n" +
 	"\vlifetime_ms\x18\f \x01(\x03H\x01R\n" +
 	"lifetimeMs\x88\x01\x01\x12\x1e\n" +
-	"\bsleep_ms\x18\r \x01(\x03H\x02R\asleepMs\x88\x01\x01B\t\n" +
+	"\bsleep_ms\x18\r \x01(\x03H\x02R\asleepMs\x88\x01\x01\x12*\n" +
+	"\x11backups_before_ms\x18\x0e \x01(\x03R\x0fbackupsBeforeMsB\t\n" +
 	"\a_publicB\x0e\n" +
 	"\f_lifetime_msB\v\n" +
 	"\t_sleep_ms\"\xf5\x02\n" +
@@ -13181,7 +13357,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bpassword\x18\a \x01(\tR\bpassword\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x02\n" +
 	"\x0eVolumeSnapshot\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
@@ -13193,7 +13369,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x05needs\x18\b \x01(\x03R\x05needs\x12\x14\n" +
 	"\x05spare\x18\t \x01(\x03R\x05spare\x12\x16\n" +
 	"\x06evicts\x18\n" +
-	" \x01(\tR\x06evicts\"\x9c\x01\n" +
+	" \x01(\tR\x06evicts\x12\x12\n" +
+	"\x04kind\x18\v \x01(\tR\x04kind\"\x9c\x01\n" +
 	"\x12DiscardDataRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
@@ -13207,7 +13384,12 @@ const file_starling_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04into\x18\x04 \x01(\tR\x04into\"+\n" +
 	"\x15DuplicateDataResponse\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xa2\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"T\n" +
+	"\x14ConvertVolumeRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\"5\n" +
+	"\x15ConvertVolumeResponse\x12\x1c\n" +
+	"\tconverted\x18\x01 \x01(\bR\tconverted\"\xa2\x01\n" +
 	"\x0eBackupsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x16\n" +
@@ -13315,7 +13497,7 @@ const file_starling_proto_rawDesc = "" +
 	"\bForkData\x12\x17\n" +
 	"\x13FORK_DATA_SNAPSHOTS\x10\x00\x12\x15\n" +
 	"\x11FORK_DATA_BACKUPS\x10\x01\x12\x13\n" +
-	"\x0fFORK_DATA_EMPTY\x10\x022\x9a$\n" +
+	"\x0fFORK_DATA_EMPTY\x10\x022\xf2$\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -13382,7 +13564,8 @@ const file_starling_proto_rawDesc = "" +
 	"\fImportVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
 	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12P\n" +
 	"\vDiscardData\x12\x1f.starling.v1.DiscardDataRequest\x1a .starling.v1.DiscardDataResponse\x12V\n" +
-	"\rDuplicateData\x12!.starling.v1.DuplicateDataRequest\x1a\".starling.v1.DuplicateDataResponse\x12M\n" +
+	"\rDuplicateData\x12!.starling.v1.DuplicateDataRequest\x1a\".starling.v1.DuplicateDataResponse\x12V\n" +
+	"\rConvertVolume\x12!.starling.v1.ConvertVolumeRequest\x1a\".starling.v1.ConvertVolumeResponse\x12M\n" +
 	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12;\n" +
 	"\x04Fork\x12\x18.starling.v1.ForkRequest\x1a\x19.starling.v1.ForkResponse\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
@@ -13400,7 +13583,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 178)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 180)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(ForkData)(0),                    // 1: starling.v1.ForkData
@@ -13544,50 +13727,52 @@ var file_starling_proto_goTypes = []any{
 	(*DiscardDataResponse)(nil),      // 139: starling.v1.DiscardDataResponse
 	(*DuplicateDataRequest)(nil),     // 140: starling.v1.DuplicateDataRequest
 	(*DuplicateDataResponse)(nil),    // 141: starling.v1.DuplicateDataResponse
-	(*BackupsRequest)(nil),           // 142: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),          // 143: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),             // 144: starling.v1.VolumeBackup
-	(*UserRole)(nil),                 // 145: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),       // 146: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),        // 147: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),       // 148: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),                 // 149: starling.v1.UserInfo
-	(*UsersRequest)(nil),             // 150: starling.v1.UsersRequest
-	(*UsersResponse)(nil),            // 151: starling.v1.UsersResponse
-	(*CanRequest)(nil),               // 152: starling.v1.CanRequest
-	(*CanResponse)(nil),              // 153: starling.v1.CanResponse
-	(*ConfirmDrainRequest)(nil),      // 154: starling.v1.ConfirmDrainRequest
-	(*ConfirmDrainResponse)(nil),     // 155: starling.v1.ConfirmDrainResponse
-	(*AwaitRequestsRequest)(nil),     // 156: starling.v1.AwaitRequestsRequest
-	(*AwaitRequestsResponse)(nil),    // 157: starling.v1.AwaitRequestsResponse
-	(*AwaitMaintenanceRequest)(nil),  // 158: starling.v1.AwaitMaintenanceRequest
-	(*AwaitMaintenanceResponse)(nil), // 159: starling.v1.AwaitMaintenanceResponse
-	(*WakePodRequest)(nil),           // 160: starling.v1.WakePodRequest
-	(*WakePodResponse)(nil),          // 161: starling.v1.WakePodResponse
-	nil,                              // 162: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 163: starling.v1.Edit.FieldsEntry
-	nil,                              // 164: starling.v1.Object.FieldsEntry
-	nil,                              // 165: starling.v1.Object.StatusEntry
-	nil,                              // 166: starling.v1.Traffic.MissingEntry
-	nil,                              // 167: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 168: starling.v1.ExecStart.SpecEntry
-	nil,                              // 169: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 170: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 171: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 172: starling.v1.Finding.FiguresEntry
-	nil,                              // 173: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 174: starling.v1.StepCall.FieldsEntry
-	nil,                              // 175: starling.v1.StepCall.PreviousEntry
-	nil,                              // 176: starling.v1.StepResult.OutputsEntry
-	nil,                              // 177: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 178: starling.v1.HealthResponse.ChecksEntry
-	nil,                              // 179: starling.v1.ForkResponse.SettingsEntry
+	(*ConvertVolumeRequest)(nil),     // 142: starling.v1.ConvertVolumeRequest
+	(*ConvertVolumeResponse)(nil),    // 143: starling.v1.ConvertVolumeResponse
+	(*BackupsRequest)(nil),           // 144: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 145: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 146: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 147: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 148: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 149: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 150: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 151: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 152: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 153: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 154: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 155: starling.v1.CanResponse
+	(*ConfirmDrainRequest)(nil),      // 156: starling.v1.ConfirmDrainRequest
+	(*ConfirmDrainResponse)(nil),     // 157: starling.v1.ConfirmDrainResponse
+	(*AwaitRequestsRequest)(nil),     // 158: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 159: starling.v1.AwaitRequestsResponse
+	(*AwaitMaintenanceRequest)(nil),  // 160: starling.v1.AwaitMaintenanceRequest
+	(*AwaitMaintenanceResponse)(nil), // 161: starling.v1.AwaitMaintenanceResponse
+	(*WakePodRequest)(nil),           // 162: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 163: starling.v1.WakePodResponse
+	nil,                              // 164: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 165: starling.v1.Edit.FieldsEntry
+	nil,                              // 166: starling.v1.Object.FieldsEntry
+	nil,                              // 167: starling.v1.Object.StatusEntry
+	nil,                              // 168: starling.v1.Traffic.MissingEntry
+	nil,                              // 169: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 170: starling.v1.ExecStart.SpecEntry
+	nil,                              // 171: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 172: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 173: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 174: starling.v1.Finding.FiguresEntry
+	nil,                              // 175: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 176: starling.v1.StepCall.FieldsEntry
+	nil,                              // 177: starling.v1.StepCall.PreviousEntry
+	nil,                              // 178: starling.v1.StepResult.OutputsEntry
+	nil,                              // 179: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 180: starling.v1.HealthResponse.ChecksEntry
+	nil,                              // 181: starling.v1.ForkResponse.SettingsEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	162, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	164, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	2,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	163, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	165, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	5,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	4,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	2,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -13621,8 +13806,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 34: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	8,   // 35: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	2,   // 36: starling.v1.Object.key:type_name -> starling.v1.Key
-	164, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	165, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	166, // 37: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	167, // 38: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	32,  // 39: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	31,  // 40: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	3,   // 41: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -13636,7 +13821,7 @@ var file_starling_proto_depIdxs = []int32{
 	63,  // 49: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	59,  // 50: starling.v1.StatusResponse.apps:type_name -> starling.v1.Summary
 	39,  // 51: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	166, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	168, // 52: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	2,   // 53: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	34,  // 54: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	41,  // 55: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -13668,20 +13853,20 @@ var file_starling_proto_depIdxs = []int32{
 	104, // 81: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	63,  // 82: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	2,   // 83: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	167, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	169, // 84: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	66,  // 85: starling.v1.LogLine.batch:type_name -> starling.v1.LogBatch
 	65,  // 86: starling.v1.LogBatch.sources:type_name -> starling.v1.LogLine
 	68,  // 87: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	71,  // 88: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	2,   // 89: starling.v1.ExecStart.key:type_name -> starling.v1.Key
 	71,  // 90: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	168, // 91: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
+	170, // 91: starling.v1.ExecStart.spec:type_name -> starling.v1.ExecStart.SpecEntry
 	4,   // 92: starling.v1.ExecStart.objects:type_name -> starling.v1.Edit
 	2,   // 93: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	69,  // 94: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	2,   // 95: starling.v1.ExecOutput.pod:type_name -> starling.v1.Key
 	2,   // 96: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	169, // 97: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	171, // 97: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	75,  // 98: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	3,   // 99: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	3,   // 100: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -13696,12 +13881,12 @@ var file_starling_proto_depIdxs = []int32{
 	94,  // 109: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	2,   // 110: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	98,  // 111: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	170, // 112: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	172, // 112: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	3,   // 113: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	2,   // 114: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	2,   // 115: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	2,   // 116: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	171, // 117: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	173, // 117: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	99,  // 118: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	102, // 119: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	93,  // 120: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -13709,190 +13894,194 @@ var file_starling_proto_depIdxs = []int32{
 	98,  // 122: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	2,   // 123: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	2,   // 124: starling.v1.Finding.object:type_name -> starling.v1.Key
-	172, // 125: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	174, // 125: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	106, // 126: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	2,   // 127: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
 	104, // 128: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	104, // 129: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	3,   // 130: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	173, // 131: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	175, // 131: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	3,   // 132: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	111, // 133: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	2,   // 134: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	174, // 135: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	175, // 136: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	176, // 137: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	176, // 135: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	177, // 136: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	178, // 137: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	114, // 138: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	177, // 139: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	179, // 139: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	3,   // 140: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	3,   // 141: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	178, // 142: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	180, // 142: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	2,   // 143: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	2,   // 144: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	3,   // 145: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
 	2,   // 146: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	133, // 147: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	3,   // 148: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	2,   // 149: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	2,   // 150: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 151: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
-	2,   // 152: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
-	137, // 153: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
-	179, // 154: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
-	8,   // 155: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
-	2,   // 156: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	2,   // 157: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
-	2,   // 158: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
-	2,   // 159: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	2,   // 160: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	144, // 161: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	145, // 162: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	145, // 163: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	149, // 164: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	3,   // 165: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	145, // 166: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	149, // 167: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	3,   // 168: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	3,   // 169: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	2,   // 170: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
-	123, // 171: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	6,   // 172: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	6,   // 173: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	17,  // 174: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	21,  // 175: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	28,  // 176: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 177: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
-	25,  // 178: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
-	27,  // 179: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
-	30,  // 180: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	36,  // 181: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	40,  // 182: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	50,  // 183: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	54,  // 184: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	56,  // 185: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	57,  // 186: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	64,  // 187: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	67,  // 188: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	67,  // 189: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
-	70,  // 190: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	73,  // 191: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	74,  // 192: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	77,  // 193: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	79,  // 194: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	81,  // 195: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	83,  // 196: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	146, // 197: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	147, // 198: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	150, // 199: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	152, // 200: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	85,  // 201: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	89,  // 202: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	86,  // 203: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	88,  // 204: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	92,  // 205: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	96,  // 206: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	100, // 207: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	44,  // 208: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	47,  // 209: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	103, // 210: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	22,  // 211: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
-	105, // 212: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	154, // 213: starling.v1.Starling.ConfirmDrain:input_type -> starling.v1.ConfirmDrainRequest
-	156, // 214: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	158, // 215: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
-	160, // 216: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
-	13,  // 217: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	118, // 218: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	116, // 219: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	110, // 220: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	113, // 221: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	85,  // 222: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	120, // 223: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	121, // 224: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	124, // 225: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	125, // 226: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	127, // 227: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	129, // 228: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	131, // 229: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	85,  // 230: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	85,  // 231: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
-	142, // 232: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	138, // 233: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
-	140, // 234: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
-	134, // 235: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	135, // 236: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
-	108, // 237: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	8,   // 238: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	12,  // 239: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	18,  // 240: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	8,   // 241: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	29,  // 242: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	24,  // 243: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
-	26,  // 244: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
-	8,   // 245: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
-	33,  // 246: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	37,  // 247: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	42,  // 248: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	52,  // 249: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	55,  // 250: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	35,  // 251: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	58,  // 252: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	65,  // 253: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	72,  // 254: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	72,  // 255: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
-	70,  // 256: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	73,  // 257: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	76,  // 258: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	78,  // 259: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	80,  // 260: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	82,  // 261: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	84,  // 262: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	148, // 263: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	148, // 264: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	151, // 265: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	153, // 266: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	91,  // 267: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	91,  // 268: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	87,  // 269: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	91,  // 270: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	95,  // 271: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	97,  // 272: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	101, // 273: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	45,  // 274: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	48,  // 275: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	107, // 276: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	22,  // 277: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
-	106, // 278: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	155, // 279: starling.v1.Starling.ConfirmDrain:output_type -> starling.v1.ConfirmDrainResponse
-	157, // 280: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	159, // 281: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
-	161, // 282: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	16,  // 283: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	119, // 284: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	117, // 285: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	112, // 286: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	115, // 287: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	120, // 288: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	85,  // 289: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	122, // 290: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	85,  // 291: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	126, // 292: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	128, // 293: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	130, // 294: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	132, // 295: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	85,  // 296: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	85,  // 297: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
-	143, // 298: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	139, // 299: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	141, // 300: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
-	137, // 301: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	136, // 302: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
-	109, // 303: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	238, // [238:304] is the sub-list for method output_type
-	172, // [172:238] is the sub-list for method input_type
-	172, // [172:172] is the sub-list for extension type_name
-	172, // [172:172] is the sub-list for extension extendee
-	0,   // [0:172] is the sub-list for field type_name
+	2,   // 147: starling.v1.VolumesRequest.past_of:type_name -> starling.v1.Key
+	133, // 148: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	3,   // 149: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	2,   // 150: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	2,   // 151: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 152: starling.v1.ForkRequest.data:type_name -> starling.v1.ForkData
+	2,   // 153: starling.v1.ForkResponse.objects:type_name -> starling.v1.Key
+	137, // 154: starling.v1.ForkResponse.volumes:type_name -> starling.v1.VolumeSnapshot
+	181, // 155: starling.v1.ForkResponse.settings:type_name -> starling.v1.ForkResponse.SettingsEntry
+	8,   // 156: starling.v1.ForkResponse.applied:type_name -> starling.v1.ApplyResponse
+	2,   // 157: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	2,   // 158: starling.v1.DiscardDataRequest.key:type_name -> starling.v1.Key
+	2,   // 159: starling.v1.DuplicateDataRequest.key:type_name -> starling.v1.Key
+	2,   // 160: starling.v1.ConvertVolumeRequest.key:type_name -> starling.v1.Key
+	2,   // 161: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	2,   // 162: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	146, // 163: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	147, // 164: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	147, // 165: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	151, // 166: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	3,   // 167: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	147, // 168: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	151, // 169: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	3,   // 170: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	3,   // 171: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	2,   // 172: starling.v1.AwaitMaintenanceRequest.key:type_name -> starling.v1.Key
+	123, // 173: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	6,   // 174: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	6,   // 175: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	17,  // 176: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	21,  // 177: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	28,  // 178: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 179: starling.v1.Starling.Judge:input_type -> starling.v1.JudgeRequest
+	25,  // 180: starling.v1.Starling.FailRevision:input_type -> starling.v1.FailRevisionRequest
+	27,  // 181: starling.v1.Starling.Update:input_type -> starling.v1.UpdateRequest
+	30,  // 182: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	36,  // 183: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	40,  // 184: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	50,  // 185: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	54,  // 186: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	56,  // 187: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	57,  // 188: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	64,  // 189: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	67,  // 190: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	67,  // 191: starling.v1.Starling.RunOneOff:input_type -> starling.v1.ExecInput
+	70,  // 192: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	73,  // 193: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	74,  // 194: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	77,  // 195: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	79,  // 196: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	81,  // 197: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	83,  // 198: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	148, // 199: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	149, // 200: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	152, // 201: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	154, // 202: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	85,  // 203: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	89,  // 204: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	86,  // 205: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	88,  // 206: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	92,  // 207: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	96,  // 208: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	100, // 209: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	44,  // 210: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	47,  // 211: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	103, // 212: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	22,  // 213: starling.v1.Starling.TakeTurn:input_type -> starling.v1.Turn
+	105, // 214: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	156, // 215: starling.v1.Starling.ConfirmDrain:input_type -> starling.v1.ConfirmDrainRequest
+	158, // 216: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	160, // 217: starling.v1.Starling.AwaitMaintenance:input_type -> starling.v1.AwaitMaintenanceRequest
+	162, // 218: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	13,  // 219: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	118, // 220: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	116, // 221: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	110, // 222: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	113, // 223: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	85,  // 224: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	120, // 225: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	121, // 226: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	124, // 227: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	125, // 228: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	127, // 229: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	129, // 230: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	131, // 231: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	85,  // 232: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	85,  // 233: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	144, // 234: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	138, // 235: starling.v1.Starling.DiscardData:input_type -> starling.v1.DiscardDataRequest
+	140, // 236: starling.v1.Starling.DuplicateData:input_type -> starling.v1.DuplicateDataRequest
+	142, // 237: starling.v1.Starling.ConvertVolume:input_type -> starling.v1.ConvertVolumeRequest
+	134, // 238: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	135, // 239: starling.v1.Starling.Fork:input_type -> starling.v1.ForkRequest
+	108, // 240: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	8,   // 241: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	12,  // 242: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	18,  // 243: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	8,   // 244: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	29,  // 245: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	24,  // 246: starling.v1.Starling.Judge:output_type -> starling.v1.JudgeResponse
+	26,  // 247: starling.v1.Starling.FailRevision:output_type -> starling.v1.FailRevisionResponse
+	8,   // 248: starling.v1.Starling.Update:output_type -> starling.v1.ApplyResponse
+	33,  // 249: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	37,  // 250: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	42,  // 251: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	52,  // 252: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	55,  // 253: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	35,  // 254: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	58,  // 255: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	65,  // 256: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	72,  // 257: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	72,  // 258: starling.v1.Starling.RunOneOff:output_type -> starling.v1.ExecOutput
+	70,  // 259: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	73,  // 260: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	76,  // 261: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	78,  // 262: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	80,  // 263: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	82,  // 264: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	84,  // 265: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	150, // 266: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	150, // 267: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	153, // 268: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	155, // 269: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	91,  // 270: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	91,  // 271: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	87,  // 272: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	91,  // 273: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	95,  // 274: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	97,  // 275: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	101, // 276: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	45,  // 277: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	48,  // 278: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	107, // 279: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	22,  // 280: starling.v1.Starling.TakeTurn:output_type -> starling.v1.Turn
+	106, // 281: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	157, // 282: starling.v1.Starling.ConfirmDrain:output_type -> starling.v1.ConfirmDrainResponse
+	159, // 283: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	161, // 284: starling.v1.Starling.AwaitMaintenance:output_type -> starling.v1.AwaitMaintenanceResponse
+	163, // 285: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	16,  // 286: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	119, // 287: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	117, // 288: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	112, // 289: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	115, // 290: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	120, // 291: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	85,  // 292: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	122, // 293: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	85,  // 294: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	126, // 295: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	128, // 296: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	130, // 297: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	132, // 298: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	85,  // 299: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	85,  // 300: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	145, // 301: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	139, // 302: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	141, // 303: starling.v1.Starling.DuplicateData:output_type -> starling.v1.DuplicateDataResponse
+	143, // 304: starling.v1.Starling.ConvertVolume:output_type -> starling.v1.ConvertVolumeResponse
+	137, // 305: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	136, // 306: starling.v1.Starling.Fork:output_type -> starling.v1.ForkResponse
+	109, // 307: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	241, // [241:308] is the sub-list for method output_type
+	174, // [174:241] is the sub-list for method input_type
+	174, // [174:174] is the sub-list for extension type_name
+	174, // [174:174] is the sub-list for extension extendee
+	0,   // [0:174] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -13907,7 +14096,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   178,
+			NumMessages:   180,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

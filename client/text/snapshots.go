@@ -7,6 +7,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/past"
 )
 
 const (
@@ -24,6 +25,8 @@ func Snapshots(list []*apiv1.VolumeSnapshot) string {
 		switch took := time.Duration(s.GetCopied()/diskSpeed) * time.Second; {
 		case s.GetProblem() != "":
 			fmt.Fprintf(&b, "it would fail: %s", s.GetProblem())
+		case s.GetKind() == string(past.Timed):
+			b.WriteString("in its history")
 		case took >= slowCopy:
 			fmt.Fprintf(&b, "slow; copying %s takes %s at %s/s, while the pods run", size(s.GetCopied()), Took(took), size(diskSpeed))
 		case s.GetUsed() < 1024:
@@ -51,8 +54,9 @@ func (s Style) Restore(r *apiv1.RollbackWithDataResponse) string {
 		}
 	}
 	for _, data := range r.GetSnapshots() {
-		fmt.Fprintf(&b, "  %s continues from %s/%s; %s of writes are set aside\n",
-			client.KeyOf(data.GetKey()), data.GetMachine(), data.GetName(), minutes(r.GetNowMs()-data.GetTimeMs()))
+		fmt.Fprintf(&b, "  %s continues from %s/%s; %s of writes are set aside, from %s on\n",
+			client.KeyOf(data.GetKey()), data.GetMachine(), data.GetName(), minutes(r.GetNowMs()-data.GetTimeMs()),
+			time.UnixMilli(data.GetTimeMs()).Format(past.Layout))
 	}
 	if len(r.GetHalted()) > 0 {
 		fmt.Fprintf(&b, "The pods of %s stop meanwhile.\n", keyList(r.GetHalted()))

@@ -6,12 +6,17 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/past"
 )
 
 // Applied prints what a change set did to each object.
 func (s Style) Applied(a *apiv1.ApplyResponse) string {
 	var b strings.Builder
 	for _, taken := range a.GetSnapshots() {
+		if taken.GetKind() == string(past.Timed) {
+			fmt.Fprintf(&b, "%s has a snapshot in its history, for `peer rollback --with-data`\n", client.KeyOf(taken.GetKey()))
+			continue
+		}
 		fmt.Fprintf(&b, "%s has the snapshot %s/%s\n", client.KeyOf(taken.GetKey()), taken.GetMachine(), taken.GetName())
 	}
 	for _, o := range a.GetOutcomes() {

@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/volumes/mirror"
+	"starling.dev/starling/feature/volumes/extents"
 )
 
 // checkSpace refuses a data directory whose disk has no room for the copies of a machine's volumes.
 func checkSpace(dir, machine string, volumes []oldVolume) error {
-	shares := mirror.Shares(dir)
+	shares := extents.Shares(dir)
 	var need uint64
 	for _, v := range volumes {
 		from := v.source(dir, machine)

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/volumes"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -32,6 +33,7 @@ func KnownVolume(c *peer.Core, key api.Key) (k volumes.Known) {
 		}
 	}
 
+	k.Upgraded = level.Behind(c.Cluster(nil), level.History) == ""
 	switch seen, _ := c.See(key); {
 	case seen.Object == nil || !volume.Is(key):
 	case seen.Object.Deleted:

@@ -58,7 +58,7 @@ func (p *Pods) NeededImagesExcept(ctx context.Context, spare []string) (imagesto
 				n.Refs[ref] = append(n.Refs[ref], key.String())
 			}
 		}
-		n.Recent = slices.DeleteFunc(c.RecentImages(), func(ref string) bool {
+		n.Recent = slices.DeleteFunc(append(c.RecentImages(), pastImages(c)...), func(ref string) bool {
 			_, digest, _ := strings.Cut(ref, "@")
 			return isSpare(digest)
 		})

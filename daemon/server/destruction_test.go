@@ -57,7 +57,7 @@ func (s shop) reveal() string {
 
 // home returns the directory of the volume's present data, or "".
 func (s shop) home() string {
-	for _, item := range s.volumes.List(s.t.Context()) {
+	for _, item := range s.volumes.List(s.t.Context(), nil) {
 		if item.Key == shopData && item.Role == record.Home {
 			return item.Dir
 		}
@@ -178,7 +178,7 @@ func TestOnlyAnAdminErasesAtOnce(t *testing.T) {
 		s.bob.mayNot(req, "may not erase data at once")
 
 		s.admin.write(req)
-		if values, data := s.vault.List(), s.volumes.List(t.Context()); len(values)+len(data) > 0 {
+		if values, data := s.vault.List(), s.volumes.List(t.Context(), nil); len(values)+len(data) > 0 {
 			t.Errorf("deleted before: %t; left are %v and %v", deletedBefore, values, data)
 		}
 		s.bob.apply(shopSpecs...) // nothing could come back, so there is no question

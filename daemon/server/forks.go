@@ -20,7 +20,7 @@ func (s *Server) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkR
 		Plan: func(ctx context.Context, c forks.Change) (*apiv1.PlanResponse, error) {
 			return s.changes.Plan(ctx, setOfFork(c))
 		},
-		Writer: s.forkWriter(),
+		Writer: s.forkWriter(), Volumes: s.Volumes, Backups: s.Backups, Images: s.Images,
 	}
 	return forker.Fork(ctx, req)
 }
@@ -53,6 +53,9 @@ func (s *Server) copyForFork(ctx context.Context, key api.Key, req *apiv1.TakeSn
 	}
 
 	into := api.Key{Kind: key.Kind, Namespace: req.GetFork(), Name: key.Name}
+	if req.GetData() != "" {
+		return volumes.PastForFork(ctx, s.cfg.Volumes, key, into, req)
+	}
 	out = &apiv1.VolumeSnapshot{}
 	if req.GetFromBackup() {
 		out, err = volumes.BackupsForFork(ctx, s.cfg.Volumes, key, into, req)

@@ -94,7 +94,7 @@ func (m *machine) rest() { must(m.t, m.rig.AtRest(m.t.Context())) }
 
 // snapshots returns the names of all snapshots on the disk.
 func (m *machine) snapshots() (names []string) {
-	for _, item := range m.volumes.List(m.t.Context()) {
+	for _, item := range m.volumes.List(m.t.Context(), nil) {
 		if item.Role == record.Snapshot {
 			names = append(names, item.Name)
 		}

@@ -53,7 +53,7 @@ func (s *Server) assemble() *Server {
 		TakeTurn: s.turns.Take,
 	}
 
-	s.restorer = snapshots.Restorer{Read: s.read, Privileges: s.privileges, Volumes: s.Volumes}
+	s.restorer = snapshots.Restorer{Read: s.read, Privileges: s.privileges, Volumes: s.Volumes, Taker: s.changes.Snapshots}
 	s.losses = diagnose.LossPlanner{
 		Read: s.read, Images: s.Images, Volumes: s.Volumes, CheckSecret: s.secrets.Check, Findings: s.board.All,
 		Refresh: func(ctx context.Context) error { return s.board.Refresh(ctx, observe.Scope{}) },

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
@@ -49,6 +51,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 		Begin: func(c *peer.Core) int {
 			out.View, out.Objects = sources.View(c), nil
 			keys, version = selected(c, key, req.GetParent()), s.cfg.Driver.Version()
+			slices.SortStableFunc(keys, byName)
 			if req.GetUrls() {
 				urls = present.NewURLs(c, key.Namespace)
 			}
@@ -70,10 +73,16 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 			return nil
 		},
 	})
+	slices.SortFunc(out.Objects, func(a, b *apiv1.Object) int { return rpc.KeyOf(a.GetKey()).Compare(rpc.KeyOf(b.GetKey())) })
 	if err == nil && cached {
 		s.answers.Keep(version, key, out)
 	}
 	return out, err
+}
+
+// byName puts pods right after their parent, whose evaluation has just decoded them. The core caches only a few hundred objects.
+func byName(a, b api.Key) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 }
 
 // maxPaths bounds the work of a list for each field.

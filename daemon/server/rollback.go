@@ -70,7 +70,7 @@ func rollbackOf(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (
 
 // RollbackWithData restores the specs and the data from before a change set with snapshots, or only says what that would do.
 func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
-	change, out, err := s.restorer.Plan(ctx, req.GetRollback())
+	change, out, err := s.restorer.Plan(ctx, req.GetRollback(), !req.GetPlan())
 	if err != nil || req.GetPlan() {
 		return out, err
 	}

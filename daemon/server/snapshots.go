@@ -5,6 +5,7 @@ import (
 
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/past"
 	"starling.dev/starling/feature/volumes"
 )
 
@@ -14,6 +15,14 @@ func (s *Server) TakeSnapshot(ctx context.Context, req *apiv1.TakeSnapshotReques
 	if req.GetFork() != "" {
 		out, err := s.copyForFork(ctx, key, req)
 		return out, rpc.Error(err)
+	}
+	if req.GetTimed() {
+		at, err := volumes.TakeTimed(ctx, s.cfg.Volumes, key, req.GetTag())
+		return &apiv1.VolumeSnapshot{TimeMs: max(at.UnixMilli(), 0), Kind: string(past.Timed)}, rpc.Error(err)
+	}
+	if req.GetData() != "" {
+		kept, err := volumes.KeepPast(ctx, s.cfg.Volumes, key, req.GetData(), req.GetTag())
+		return &apiv1.VolumeSnapshot{Name: kept.Name, TimeMs: kept.Time.UnixMilli()}, rpc.Error(err)
 	}
 	if req.GetTag() != "" {
 		kept, err := volumes.TakeSnapshot(ctx, s.cfg.Volumes, key, req.GetTag())

@@ -142,6 +142,7 @@ var table = map[string]rule{
 	"DiscardData":  trusted("discarding data on another machine", Change, named),
 
 	"DuplicateData": trusted("copying data on another machine", Change, named),
+	"ConvertVolume": trusted("converting a volume on another machine", Change, named),
 }
 
 // ofManagers holds the calls that people can't make on a member. Each value completes "only managers can".

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"starling.dev/starling/kinds/volume/record"
@@ -55,12 +56,17 @@ func (n *volumeDir) measureAside(known Known) error {
 	return nil
 }
 
-// lastWrite returns the latest time of modification that is not in the future. It skips files that it can't read.
+// lastWrite returns the latest time of a file's change that is not in the future. Unlike that of its modification, no program can set it.
+// It skips files that it can't read.
 func (k disk) lastWrite() (last time.Time) {
 	now := time.Now()
 	_ = filepath.Walk(k.data(), func(_ string, info fs.FileInfo, err error) error {
-		if err == nil && info.ModTime().After(last) && !info.ModTime().After(now) {
-			last = info.ModTime()
+		if err != nil {
+			return nil
+		}
+		changed := time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix())
+		if changed.After(last) && !changed.After(now) {
+			last = changed
 		}
 		return nil
 	})

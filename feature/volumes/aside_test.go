@@ -16,10 +16,10 @@ import (
 
 func TestDataThatWasSetAsideHasASizeAndAnAge(t *testing.T) {
 	s, k, dir := holding(t)
-	written := time.Unix(1e9, 0)
+	written, backdated := time.Now().Add(-time.Second), time.Unix(1e9, 0) // the kernel's clock for files lags a little
 	must(t, os.WriteFile(dir+"/rows", make([]byte, 1<<20), 0o600))
-	must(t, os.Chtimes(dir+"/rows", written, written))
-	must(t, os.Chtimes(dir, written, written.Add(-time.Hour)))
+	must(t, os.Chtimes(dir+"/rows", backdated, backdated))
+	must(t, os.Chtimes(dir, backdated, backdated))
 	must(t, s.Tidy(t.Context(), time.Minute))
 	if got := SetAside(t.Context(), s); len(got) != 0 {
 		t.Errorf("the home counts as set aside: %+v", got)
@@ -27,8 +27,8 @@ func TestDataThatWasSetAsideHasASizeAndAnAge(t *testing.T) {
 
 	k.Live.Claim = host.Claim{Machine: "m2", Term: 2, Generation: 2}
 	must(t, s.Tidy(t.Context(), time.Minute))
-	for _, got := range [][]Item{SetAside(t.Context(), s), s.List(t.Context())} {
-		if len(got) != 1 || got[0].Used < 1<<20 || !got[0].Time.Equal(written) {
+	for _, got := range [][]Item{SetAside(t.Context(), s), s.List(t.Context(), nil)} {
+		if len(got) != 1 || got[0].Used < 1<<20 || got[0].Time.Before(written) {
 			t.Errorf("got %+v, want one item of 1Mi from %s", got, written)
 		}
 	}
@@ -55,7 +55,7 @@ func TestAMoveBeforeTheFirstUseLeavesNoCopy(t *testing.T) {
 			_, err = r.Give(k.Live.Volume, round, "m2", time.Now())
 			return err
 		}))
-		if got := s.List(t.Context())[0].Role; got != tt.want {
+		if got := s.List(t.Context(), nil)[0].Role; got != tt.want {
 			t.Errorf("%s: the former home is listed as %q, want %q", name, got, tt.want)
 		}
 	}
@@ -75,7 +75,7 @@ func TestACopyIsEmptyUntilItsVolumeWasUsed(t *testing.T) {
 			}()
 			return cmp.Or(to.Receive(near, near, func() { near.Close() }, journal), near.Close(), <-ended)
 		}))
-		if got := spare.List(t.Context())[0].Role; got != want {
+		if got := spare.List(t.Context(), nil)[0].Role; got != want {
 			t.Errorf("after round %d, the copy is listed as %q, want %q", sent.Number, got, want)
 		}
 	}
@@ -84,7 +84,7 @@ func TestACopyIsEmptyUntilItsVolumeWasUsed(t *testing.T) {
 func TestAVolumeWithADamagedRecordIsListed(t *testing.T) {
 	s, k, _ := holding(t)
 	must(t, os.WriteFile(s.name(k.Live.Key).file(), []byte("{"), 0o600))
-	if got := s.List(t.Context()); len(got) != 1 || got[0].Key != k.Live.Key || got[0].Role != record.Aside {
+	if got := s.List(t.Context(), nil); len(got) != 1 || got[0].Key != k.Live.Key || got[0].Role != record.Aside {
 		t.Errorf("got %+v, want its directory as data that was set aside", got)
 	}
 }

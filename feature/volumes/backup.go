@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -136,7 +137,7 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (saved
 		if v.Live {
 			err = withoutLinks(n.disk(d).data(), func() error { return save(ctx, n.disk(d).data(), nil) })
 		} else {
-			err = s.snapshot(ctx, v, d, "backup", save)
+			err = s.withDirectory(ctx, s.held(v, d), save)
 		}
 		if err == nil {
 			err = repo.Check(ctx, sample)
@@ -147,6 +148,27 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (saved
 		return known.prune(ctx, repo, tags, b.Keep)
 	})
 	return saved, err
+}
+
+// withDirectory is like [Store.withInstant], for a program that reads a directory.
+func (s *Store) withDirectory(ctx context.Context, h held, use func(ctx context.Context, dir string, files []mirror.File) error) error {
+	const purpose = "backup"
+	defer s.thin(ctx, h.Key)
+	return s.withInstant(ctx, h, purpose, func(ctx context.Context, from instant) error {
+		if from.Dir != "" {
+			return use(ctx, from.Dir, from.Files)
+		}
+
+		to := &mirror.Target{Dir: h.disk().snapshot(purpose)}
+		err := os.MkdirAll(to.Dir, 0o700)
+		if err == nil {
+			err = to.Fill(ctx, from.Source)
+		}
+		if err != nil {
+			return fmt.Errorf("make a snapshot: %w", err)
+		}
+		return use(ctx, to.Dir, from.Files)
+	})
 }
 
 // withoutLinks calls f on a thread for which the links and devices in a directory lead nowhere. Otherwise a pod could
@@ -194,7 +216,7 @@ func (s *Store) restore(
 		return "", err
 	}
 	k := n.disk(d)
-	err := cmp.Or(k.limit(v.Size, true), os.Remove(k.data()), repo.Restore(ctx, snapshot.ID, k.at("fs")))
+	err := cmp.Or(k.limit(v.Size, true), os.Remove(k.data()), repo.Restore(ctx, snapshot.ID, k.root()))
 	if err == nil {
 		err = mirror.Sync(k.data())
 	}

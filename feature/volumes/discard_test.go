@@ -37,8 +37,8 @@ func TestDiscardedDataStaysForADay(t *testing.T) {
 	continueFrom(t, s, k, host.FromEmpty)
 	must(t, s.Discard(t.Context(), k.Live.Key, "1"))
 
-	if !existsAfter(t, s, volume.Kept-time.Minute, dir) || s.List(t.Context())[0].Role != record.Discarded {
-		t.Fatalf("before the end of the day, the data is %+v", s.List(t.Context()))
+	if !existsAfter(t, s, volume.Kept-time.Minute, dir) || s.List(t.Context(), nil)[0].Role != record.Discarded {
+		t.Fatalf("before the end of the day, the data is %+v", s.List(t.Context(), nil))
 	}
 	if existsAfter(t, s, time.Minute, dir) {
 		t.Error("the data has outlived its day")

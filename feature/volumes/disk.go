@@ -29,7 +29,7 @@ type disk string
 
 func (k disk) at(name string) string { return filepath.Join(string(k), name) }
 
-func (k disk) data() string { return k.at("fs/data") }
+func (k disk) data() string { return filepath.Join(k.root(), "data") }
 
 func (k disk) length(name string) int64 {
 	info, err := os.Stat(k.at(name))
@@ -96,10 +96,19 @@ func (k disk) spare() int64 {
 // room fails unless the machine's disk can spare some bytes, and still take pods.
 func (k disk) room(bytes int64) error {
 	if free := k.spare(); bytes > free {
-		return &lifecycle.Error{Code: api.DiskFull, Message: fmt.Sprintf("it needs %dMi more in %s, and the disk can spare %dMi", bytes>>20, filepath.Dir(string(k)), free>>20)}
+		message := fmt.Sprintf("it needs %dMi more in %s, and the disk can spare %dMi", bytes>>20, filepath.Dir(string(k)), free>>20)
+		return &shortage{&lifecycle.Error{Code: api.DiskFull, Message: message}, bytes - free}
 	}
 	return nil
 }
+
+// shortage is the error of a disk that lacks some bytes.
+type shortage struct {
+	error
+	bytes int64
+}
+
+func (s *shortage) Unwrap() error { return s.error }
 
 // create creates empty data, durably. Any user of a container can write to it.
 func (k disk) create(size int64) error {
@@ -163,7 +172,7 @@ func fullBelow(size int64) int64 { return min(size/3, size/10+2<<20, 32<<20) }
 // device returns the loop or DRBD device, or "" if nothing is mounted.
 func (k disk) device() string {
 	var inner, outer unix.Stat_t
-	if unix.Stat(k.at("fs"), &inner) != nil || unix.Stat(string(k), &outer) != nil || inner.Dev == outer.Dev {
+	if unix.Lstat(k.at("fs"), &inner) != nil || unix.Stat(string(k), &outer) != nil || inner.Dev == outer.Dev {
 		return ""
 	}
 	link, _ := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(inner.Dev), unix.Minor(inner.Dev)))
@@ -173,12 +182,16 @@ func (k disk) device() string {
 // failed reports whether the mounted file system has stopped, as XFS does after an I/O error.
 func (k disk) failed() bool {
 	var stat unix.Stat_t
+	k = k.fileSystem()
 	return k.sized() && errors.Is(unix.Stat(k.at("fs"), &stat), unix.EIO)
 }
 
 func (k disk) mount() error {
 	if k.failed() {
 		return &lifecycle.Error{Code: api.VolumeFailed, Message: "its file system has stopped after an I/O error"}
+	}
+	if k.isPooled() {
+		return k.pool().ready()
 	}
 	if !k.sized() || k.device() != "" {
 		return nil
@@ -249,11 +262,14 @@ func (k disk) offer(size, bytes int64) error {
 }
 
 // reserveAllBut resizes the reserve, so that the data and its snapshots can take some bytes.
-func (k disk) reserveAllBut(bytes int64) error {
+func (k disk) reserveAllBut(bytes int64) error { return k.reserveUntilFree(bytes-k.used(), 0) }
+
+// reserveUntilFree resizes the reserve, unless the file system has some free bytes, give or take a tolerance.
+func (k disk) reserveUntilFree(bytes, tolerance int64) error {
 	const slack = 256 << 10 // XFS does not give out its very last blocks
 	_, free := space(k.at("fs"))
-	excess := free - max(bytes-k.used(), slack)
-	if excess > -slack && excess < slack {
+	excess := free - max(bytes, slack)
+	if max(excess, -excess) < max(tolerance, slack) {
 		return nil
 	}
 	if err := allocate(k.at("fs/reserve"), max(k.length("fs/reserve")+excess, 0)&^4095); !errors.Is(err, unix.ENOSPC) {
@@ -309,6 +325,11 @@ func (k disk) detach() error {
 }
 
 func (k disk) remove() error {
+	if k.isPooled() {
+		if err := k.removeFromPool(); err != nil {
+			return err
+		}
+	}
 	if err := k.unmount(); err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
@@ -63,7 +62,7 @@ func TestStepsAfterARebootLeaveTheMachinesDiskAlone(t *testing.T) {
 	for name, step := range map[string]func() error{
 		"limit": func() error { return h.Limit(t.Context(), h.volume) },
 		"snapshot": func() error {
-			return h.snapshot(t.Context(), h.volume, h.data, "copy", func(context.Context, string, []mirror.File) error { return nil })
+			return h.withInstant(t.Context(), h.held(h.volume, h.data), "copy", func(context.Context, instant) error { return nil })
 		},
 	} {
 		must(t, Unmount(h.Dir))

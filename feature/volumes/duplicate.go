@@ -2,52 +2,25 @@ package volumes
 
 import (
 	"context"
-	"slices"
+	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/kinds/volume/record"
 )
 
-// Duplicate copies data that no pod writes to, sets the copy aside for another volume, and returns its name.
+// Duplicate copies a snapshot, or data that no pod writes to. It sets the copy aside for a volume, and returns its name.
 func Duplicate(ctx context.Context, s *Store, key api.Key, data string, into api.Key) (string, error) {
-	if !slices.Contains(s.keys(), key) {
-		return "", noData(key)
-	}
 	target := s.Known(ctx, into).Live
-	if target == nil || into == key {
-		return "", api.Errorf(api.NotFound, "%s is not another volume in this machine's log", into)
+	if target == nil {
+		return "", api.Errorf(api.NotFound, "%s is not in this machine's log", into)
 	}
-
-	for _, locked := range slices.SortedFunc(slices.Values([]api.Key{key, into}), api.Key.Compare) {
-		if err := s.name(locked).receiving.take(ctx); err != nil {
-			return "", err
-		}
-		defer s.name(locked).receiving.release()
-	}
-
-	source := s.name(key)
-	original, err := source.atRest(data, s.Known(ctx, key))
-	if err != nil {
-		return "", err
-	}
-	from := source.disk(original)
-	if err := source.mount(from); err != nil {
-		return "", err
-	}
-
-	clone := func(ctx context.Context, k disk) error {
-		if _, err := (&mirror.Target{Dir: k.data()}).Clone(ctx, from.data()); err != nil {
-			return err
-		}
-		_, err := source.atRest(data, s.Known(ctx, key)) // its volume may have continued from it meanwhile
-		return err
-	}
-	made, err := s.name(into).addCopy(ctx, from, target.Size, clone, func(d *record.Data, _ int64) {
-		d.Role = record.Aside
-		d.Time = original.Time
-	})
+	made, err := s.copyPast(ctx, key, data, into, target.Size, markAside)
 	return made.Name, err
+}
+
+func markAside(d *record.Data, at time.Time, _ int64) {
+	d.Role = record.Aside
+	d.Time = at
 }
 
 // atRest returns the data of a name. It fails unless the files are complete, and nothing but a round writes to them.

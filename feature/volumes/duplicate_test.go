@@ -29,7 +29,7 @@ func TestAVolumeContinuesFromADuplicate(t *testing.T) {
 	continueFrom(t, s, look, name)
 
 	got := map[string]string{}
-	for _, item := range s.List(t.Context()) {
+	for _, item := range s.List(t.Context(), nil) {
 		row, _ := os.ReadFile(filepath.Join(item.Dir, "row")) // the emptied home has none
 		got[item.Key.Name+" "+string(item.Role)] = string(row)
 	}

@@ -2,8 +2,10 @@ package volumes
 
 import (
 	"context"
+	"time"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/volumes/restic"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume/record"
@@ -16,7 +18,7 @@ import (
 func ForkCost(ctx context.Context, s *Store, key api.Key) Cost {
 	cost := Cost{Spare: disk(s.Dir).spare()}
 	if own, err := SnapshotCost(ctx, s, key); err == nil {
-		cost, cost.Evicts = own, ""
+		cost.Used, cost.Copied, cost.Needs = own.Used, own.Copied, own.Needs
 	}
 	if live := s.Known(ctx, key).Live; live != nil && live.Size > 0 {
 		cost.Needs = max(cost.Needs, imageSize(live.Size))
@@ -26,18 +28,38 @@ func ForkCost(ctx context.Context, s *Store, key api.Key) Cost {
 
 // ForkSnapshot is like [TakeSnapshot], for a volume of another name.
 func ForkSnapshot(ctx context.Context, s *Store, key, into api.Key, tag string) (record.Data, error) {
-	for _, n := range []*volumeDir{s.name(key), s.name(into)} { // no fork is a source, so this order is the only one
-		if err := n.receiving.take(ctx); err != nil {
-			return record.Data{}, err
-		}
-		defer n.receiving.release()
+	release, err := s.takeReceiving(ctx, key, into)
+	if err != nil {
+		return record.Data{}, err
 	}
+	defer release()
 
 	v, home, err := s.homeOf(ctx, key)
 	if err != nil {
 		return record.Data{}, err
 	}
 	return s.keepInstant(ctx, v, home, host.Volume{Key: into}, tag)
+}
+
+// PastForFork is like [ForkSnapshot], with the earlier state that a request names. For a plan, it returns the cost.
+func PastForFork(ctx context.Context, s *Store, key, into api.Key, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error) {
+	if req.GetTag() != "" {
+		made, err := s.copyPast(ctx, key, req.GetData(), into, req.GetSize(), func(d *record.Data, at time.Time, bytes int64) {
+			d.MarkSnapshot(host.Volume{}, req.GetTag(), at, bytes)
+		})
+		return &apiv1.VolumeSnapshot{Name: made.Name, TimeMs: made.Time.UnixMilli()}, err
+	}
+
+	from, err := s.openPast(ctx, key, req.GetData())
+	if err != nil {
+		return nil, err
+	}
+	defer from.close()
+	cost := from.disk.cost(from.used, req.GetSize())
+	if req.GetSize() > 0 {
+		cost.Needs = max(cost.Needs, imageSize(req.GetSize()))
+	}
+	return &apiv1.VolumeSnapshot{Used: cost.Used, Copied: cost.Copied, Needs: cost.Needs, Spare: cost.Spare}, nil
 }
 
 // ForkBackup is like [ForkSnapshot], with the data of a backup. It stops before it fills the machine's disk.

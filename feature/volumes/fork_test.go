@@ -44,11 +44,11 @@ func TestTheCopyForAForkThatWasNeverWrittenExpires(t *testing.T) {
 	must(t, err)
 
 	must(t, s.Tidy(t.Context(), volume.Kept-time.Minute))
-	if all := s.List(t.Context()); len(all) != 2 || all[1].Key != into {
+	if all := s.List(t.Context(), nil); len(all) != 2 || all[1].Key != into {
 		t.Errorf("got %+v, want the source's home, and a copy under the fork's name", all)
 	}
 	must(t, s.Tidy(t.Context(), time.Minute))
-	if all := s.List(t.Context()); len(all) != 1 || all[0].Key != k.Live.Key {
+	if all := s.List(t.Context(), nil); len(all) != 1 || all[0].Key != k.Live.Key {
 		t.Errorf("got %+v, want only the source's home", all)
 	}
 }

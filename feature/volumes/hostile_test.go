@@ -27,12 +27,12 @@ func TestTornCopyIsRepaired(t *testing.T) {
 	s := &Store{Dir: t.TempDir(), Known: home.Known}
 	for i := range int64(2) {
 		err := s.receive(t.Context(), round{Volume: k.Live.Volume, Number: i + 1}, func(*mirror.Target, string) error {
-			if role := s.List(t.Context())[0].Role; role != record.Partial {
+			if role := s.List(t.Context(), nil)[0].Role; role != record.Partial {
 				t.Errorf("its role is %s", role)
 			}
 			return nil
 		})
-		if list := s.List(t.Context()); err != nil || len(list) != 1 || list[0].Role != record.Copy {
+		if list := s.List(t.Context(), nil); err != nil || len(list) != 1 || list[0].Role != record.Copy {
 			t.Fatal(list, err)
 		}
 		os.WriteFile(s.Dir+"/default.db/1/journal", []byte("damaged"), 0o600)

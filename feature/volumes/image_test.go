@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/feature/volumes/pair"
 	"starling.dev/starling/kinds/volume/record"
 )
@@ -22,7 +21,7 @@ func TestTheImageOfAPairIsNeverMountedWithoutItsDevice(t *testing.T) {
 	must(t, img.Save(pair.State{Founding: true}))
 	must(t, img.Unmount())
 
-	h.List(t.Context())
+	h.List(t.Context(), nil)
 	if _, err := h.Use(t.Context(), "pod", h.volume.Key, h.volume.Claim.Version("id")); err == nil || h.disk.device() != "" {
 		t.Fatalf("a pod can write past DRBD: %v", err)
 	}
@@ -68,7 +67,7 @@ func TestADirectoryMovesIntoAnImageWithItsFiles(t *testing.T) {
 
 func TestASnapshotFailsIfItsSourceIsUnmounted(t *testing.T) {
 	h := sizedHome(t, 20<<20)
-	err := h.snapshot(t.Context(), h.volume, h.data, "keep", func(context.Context, string, []mirror.File) error {
+	err := h.withInstant(t.Context(), h.held(h.volume, h.data), "keep", func(context.Context, instant) error {
 		return images{store: h.Store}.Image(h.volume.Key, h.data.Name).Unmount()
 	})
 	if err == nil {

@@ -100,8 +100,12 @@ func (s *Store) ServeImport(
 		return err
 	}
 	defer n.sending.release()
-	n.starting.Lock()
-	defer n.starting.Unlock()
+	if err := n.starting.take(ctx); err != nil {
+		return err
+	}
+	defer n.starting.release()
+	n.isImporting.Store(true)
+	defer n.isImporting.Store(false)
 
 	to, err := n.acceptImport(r, live.Version())
 	if err != nil {

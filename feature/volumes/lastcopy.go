@@ -76,8 +76,10 @@ func (s *Store) sendLastCopy(ctx context.Context, request round, caller chunks) 
 	}
 
 	n := s.name(v.Key)
-	n.starting.Lock()
-	defer n.starting.Unlock()
+	if err := n.starting.take(ctx); err != nil {
+		return err
+	}
+	defer n.starting.release()
 
 	r, err := n.read()
 	if err != nil {
@@ -99,5 +101,5 @@ func (s *Store) sendLastCopy(ctx context.Context, request round, caller chunks) 
 
 	last := round{Volume: v.Volume, Send: host.Send{To: request.To}, Number: r.Round + 1, Unrecorded: true}
 	last.Volume.Live = true // a snapshot needs space, and nothing changes the files
-	return s.send(ctx, n, d, last)
+	return s.send(ctx, s.held(v.Volume, d), last)
 }

@@ -69,7 +69,7 @@ func (c *copied) round(t *testing.T) {
 // wantOnly checks all data of the spare.
 func (c *copied) wantOnly(t *testing.T, role record.Role, text string) {
 	t.Helper()
-	list := c.spare.List(t.Context())
+	list := c.spare.List(t.Context(), nil)
 	got, _ := os.ReadFile(list[0].Dir + "/rows")
 	if len(list) != 1 || list[0].Role != role || string(got) != text {
 		t.Errorf("the spare has %+v with %q; want only a %s with %q", list, got, role, text)
@@ -159,7 +159,7 @@ func TestAHomeWhoseDiskWasRestoredDoesNotOverwriteItsCopy(t *testing.T) {
 	c.write(t, "restored")
 	c.round(t)
 
-	list := c.spare.List(t.Context())
+	list := c.spare.List(t.Context(), nil)
 	if got, _ := os.ReadFile(list[0].Dir + "/rows"); len(list) != 2 || list[0].Role != record.Aside || string(got) != "old" {
 		t.Errorf("the spare has %+v, the first with %q; want the old copy set aside", list, got)
 	}

@@ -128,7 +128,7 @@ func TestAMemberCannotSetCopiesAsideForever(t *testing.T) {
 			lie(&r.known.Live.Claim)
 			err = r.round(t, 1, 0)
 		}
-		if kept := len(r.List(t.Context())); api.CodeOf(err) != api.DiskFull || kept > maxAside+1 {
+		if kept := len(r.List(t.Context(), nil)); api.CodeOf(err) != api.DiskFull || kept > maxAside+1 {
 			t.Fatalf("with %s, there are %d copies: %v", name, kept, err)
 		}
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"starling.dev/starling/feature/volumes/history"
 	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/feature/volumes/pair"
 	"starling.dev/starling/internal/fsync"
@@ -60,6 +61,9 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 	}
 	defer n.sending.release()
 
+	if s.maySkip(ctx, v, send) {
+		return v.Claim, nil
+	}
 	completed := n.dateRound(v, send.To, time.Now())
 
 	var d *record.Data
@@ -72,7 +76,7 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 		return n.disk(d).mount()
 	})
 	if err == nil {
-		err = s.send(ctx, n, d, round)
+		err = s.send(ctx, s.held(v, d), round)
 	}
 	if err != nil {
 		return c, fmt.Errorf("send the data to %s: %w", send.To, err)
@@ -92,38 +96,84 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 	return given, nil
 }
 
-func (s *Store) send(ctx context.Context, n *volumeDir, d *record.Data, round round) error {
-	round.Used, round.Blank = n.disk(d).usage(), d.Blank
-	defer n.progress.Store(nil)
+func (s *Store) send(ctx context.Context, h held, round round) error {
+	round.Used, round.Blank = h.n.recentUsage(h.disk()), h.data.Blank
+	defer h.n.progress.Store(nil)
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	return s.call(ctx, round, round.patience(), func(r io.Reader, w io.Writer) (err error) {
-		from := mirror.Source{Progress: func(done, total int64) { n.progress.Store(&Progress{round.To, done, total}) }}
+
+	began, sent := time.Now(), base{disk: h.disk()}
+	var pause time.Duration
+	err := s.call(ctx, round, round.patience(), func(r io.Reader, w io.Writer) (err error) {
 		var hasBegun bool
-		sendFiles := func(ctx context.Context, dir string, files []mirror.File) error {
+		sendFiles := func(ctx context.Context, from instant) error {
 			defer context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })()
 			hasBegun = true
-			from.Dir, from.Files = dir, files
-			return mirror.Send(r, w, from)
+			if from.snapshot != nil {
+				sent.id, pause = from.snapshot.ID, from.pause
+				from.Source = h.changesFor(round, from.snapshot)
+			}
+			from.Progress = func(done, total int64) { h.n.progress.Store(&Progress{round.To, done, total}) }
+			return mirror.Send(r, w, from.Source)
 		}
 		sendHome := func(ctx context.Context) error {
-			files, err := mirror.Scan(n.disk(d).data())
+			files, err := mirror.Rescan(ctx, h.disk().data(), nil)
 			if err != nil {
 				return err
 			}
-			from.Live = true
-			return sendFiles(ctx, n.disk(d).data(), files)
-		}
-		if round.Purpose != host.SendCopy || round.Volume.Live {
-			return sendHome(ctx)
+			return sendFiles(ctx, instant{Source: mirror.Source{Dir: h.disk().data(), Files: files, Live: true}})
 		}
 
-		err = s.snapshot(ctx, round.Volume, d, "copy", sendFiles)
-		if !hasBegun && n.mayPauseInstead(ctx, d, round, err) {
-			return s.paused(ctx, n, d.Name, sendHome)
+		// A round that needs no single instant takes one only from a history, which tells the changed blocks.
+		h.Live = round.Purpose != host.SendCopy || round.Volume.Live
+		if round.Unrecorded || (h.Live && !h.canHaveHistory(s.Known(ctx, h.Key))) {
+			return sendHome(ctx)
+		}
+		err = s.withInstant(ctx, h, "copy", sendFiles)
+		switch {
+		case hasBegun:
+		case h.Live:
+			return sendHome(ctx)
+		case h.n.mayPauseInstead(ctx, h.data, round, err):
+			return s.paused(ctx, []held{h}, sendHome)
 		}
 		return err
 	})
+	if err == nil {
+		last, _ := h.n.bases.Load(round.To)
+		before, _ := last.(base)
+		sent.rest = max(roundRest*time.Since(began), pauseRest*pause)
+		sent.restsUntil = time.Now().Add(min(sent.rest, before.rest)) // a single large round, such as the first, delays nothing
+		h.n.bases.Store(round.To, sent)
+	}
+	s.thin(ctx, h.Key)
+	return err
+}
+
+// base is the snapshot that a machine has got last. Its ID is 0 if the round did not come from a history.
+type base struct {
+	disk disk
+	id   int64
+	// rest is the wait that a round of this cost calls for. restsUntil is when another round is due.
+	rest       time.Duration
+	restsUntil time.Time
+}
+
+// checkedRound is how often a round compares all blocks of the changed files, and not only those whose places have changed.
+const checkedRound = 1000
+
+// changesFor returns the files of a snapshot, with their differences from the last round to the same machine if those are known.
+func (h held) changesFor(round round, snapshot *history.Reader) mirror.Source {
+	last, _ := h.n.bases.Load(round.To)
+	if b, ok := last.(base); ok && b.disk == h.disk() && round.Number%checkedRound != 0 {
+		if earlier, err := h.n.history(b.disk).Open(b.id); err == nil {
+			defer earlier.Close()
+			if source, err := snapshot.Since(earlier); err == nil {
+				return source
+			}
+		}
+	}
+	return snapshot.Source()
 }
 
 // receive stores a round. transfer must call [mirror.Target.Receive].
@@ -136,7 +186,12 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 	if err := n.refuseAbandoned(round); err != nil {
 		return err
 	}
-	d, to, err := n.accept(round)
+	var d *record.Data
+	var to *mirror.Target
+	err := s.retrying(ctx, v.Key, func() (err error) {
+		d, to, err = n.accept(round)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -154,13 +209,18 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 		}
 		r.Complete(r.Named(d.Name), v, round.recorded(), round.Purpose, began)
 		r.Named(d.Name).Blank = round.Blank
+		r.Named(d.Name).Arrived = time.Now()
 		if journal == "" {
 			return nil
 		}
-		if err := cmp.Or(os.Rename(journal, k.at("journal")), fsync.Dir(string(k))); err != nil {
-			return err
+		err := cmp.Or(os.Rename(journal, k.at("journal")), fsync.Dir(string(k)))
+		if err == nil {
+			err = to.Replay(k.at("journal"))
 		}
-		return to.Replay(k.at("journal"))
+		if err != nil { // another target will replay the journal
+			delete(n.targets, k.data())
+		}
+		return err
 	})
 }
 
@@ -217,7 +277,7 @@ func (n *volumeDir) accept(round round) (d *record.Data, to *mirror.Target, err 
 	if err = cmp.Or(err, k.open()); err == nil && !k.sized() {
 		err = k.room(round.Used - k.usage())
 	}
-	return d, to, cmp.Or(err, k.limit(size, true))
+	return d, to, cmp.Or(err, k.thicken(), k.limit(size, true)) // a former home may have given its space back
 }
 
 // torn reports whether a copy has a journal that can't be applied. Only a round without one repairs it.
@@ -229,105 +289,4 @@ func (k disk) torn(size int64) bool {
 func (k disk) unfit(size int64) bool {
 	_, err := os.Stat(k.data())
 	return k.sized() != (size > 0) || !k.sized() && errors.Is(err, fs.ErrNotExist)
-}
-
-// maxPause limits how long pods are paused for a snapshot.
-const maxPause = 10 * time.Second
-
-// snapshotUser reads a snapshot. It must return soon after its context ends, since the pods wait for the space.
-type snapshotUser func(ctx context.Context, dir string, files []mirror.File) error
-
-// snapshot calls use with a directory that has the data of one instant. Each purpose may have one at a time.
-// It fails rather than take space that the pods need.
-func (s *Store) snapshot(ctx context.Context, v host.Volume, d *record.Data, purpose string, use snapshotUser) (err error) {
-	n := s.name(v.Key)
-	k := n.disk(d)
-	if err := n.mount(k); err != nil {
-		return err
-	}
-
-	dir, shares := k.snapshot(purpose), mirror.Shares(k.at("fs"))
-	if _, err := os.Stat(dir); err != nil && !shares {
-		if err := k.room(k.usage()); err != nil {
-			return fmt.Errorf("make a snapshot: %w; see `peer explain volume.spec.snapshot`", err)
-		}
-	}
-	var to *mirror.Target
-	var loan int64
-	if k.sized() {
-		loan = k.used()
-	}
-	count := func(more int) {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.snapshots, to = n.snapshots+more, n.target(dir, v.Claim.Version(v.ID))
-		n.loan += int64(more) * loan
-		_ = n.limit(k, v.Size) // the step limit reports errors
-	}
-	count(1)
-	ctx, dropped := s.guardSpace(ctx, v, d)
-	defer func() {
-		squeezed := errors.Is(context.Cause(ctx), errSqueezed)
-		if squeezed && err != nil {
-			err = errSqueezed
-		}
-		if shares || squeezed { // otherwise it saves most of the next one's work
-			err = cmp.Or(err, k.dropSnapshot(purpose))
-		}
-		dropped()
-		count(-1)
-	}()
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return n.whileMounted(k, func() error {
-		files, err := s.cloneInstant(ctx, n, d, to)
-		if err != nil {
-			return err
-		}
-		return use(ctx, dir, files)
-	})
-}
-
-// cloneInstant makes a target equal to a home at one instant. The pods are paused for the files that changed during a first pass.
-func (s *Store) cloneInstant(ctx context.Context, n *volumeDir, home *record.Data, to *mirror.Target) ([]mirror.File, error) {
-	n.cloning.Add(1)
-	defer n.cloning.Add(-1)
-
-	dir := n.disk(home).data()
-	files, err := to.Clone(ctx, dir)
-	if err == nil {
-		err = s.paused(ctx, n, home.Name, func(ctx context.Context) (err error) {
-			files, err = to.Clone(ctx, dir)
-			return err
-		})
-	}
-	if err != nil {
-		return nil, fmt.Errorf("make a snapshot: %w", err)
-	}
-	return files, nil
-}
-
-// paused calls do while the pods that use some data are paused.
-func (s *Store) paused(ctx context.Context, n *volumeDir, data string, do func(context.Context) error) (err error) {
-	s.pausing.Lock()
-	defer s.pausing.Unlock()
-	n.starting.Lock()
-	defer n.starting.Unlock()
-	r, err := n.read()
-	if r.Named(data) == nil || r.Named(data).Role != record.Home {
-		return cmp.Or(err, record.ErrNotHeld)
-	}
-	limited, cancel := context.WithTimeoutCause(ctx, maxPause, fmt.Errorf("it would pause the pods for more than %s; see `peer explain volume.spec.snapshot`", maxPause))
-	defer cancel()
-	for _, id := range r.Named(data).Users {
-		defer func() { err = errors.Join(err, s.Pause(ctx, id, false)) }()
-		if err := s.Pause(limited, id, true); err != nil {
-			return err
-		}
-	}
-	if err := do(limited); err != nil {
-		return cmp.Or(context.Cause(limited), err)
-	}
-	return nil
 }

@@ -15,8 +15,8 @@ import (
 	"starling.dev/starling/kinds/volume/record"
 )
 
-// Data without a size has no file system that could tell its usage, so its files are counted. A list shows the last count with its
-// time, and repeats a count the more rarely, the more files there are.
+// Data without a size has no file system that could tell its usage, and the figure of an image includes its history. So the files are
+// counted. A list shows the last count with its time, and repeats a count the more rarely, the more files there are.
 
 const (
 	// fewFiles is the number of files and directories that every list counts again.
@@ -97,7 +97,7 @@ func (c *counts) prune(r *record.Record) {
 // count, and with exact for any, until the context ends.
 func (n *volumeDir) listedUsage(ctx context.Context, d *record.Data, began time.Time, exact bool) (bytes int64, counted time.Time) {
 	k := n.disk(d)
-	if k.sized() {
+	if k.sized() && !k.hasHistory() {
 		if exact && d.Role == record.Home {
 			n.counts.flush(ctx, k)
 		}
@@ -126,9 +126,20 @@ func (n *volumeDir) listedUsage(ctx context.Context, d *record.Data, began time.
 	return last.bytes, time.Time{}
 }
 
+// knowsUsage reports whether the data has a mounted file system whose figures are those of the data.
+func (k disk) knowsUsage() bool { return k.device() != "" && !k.hasHistory() }
+
+// recentUsage is like [disk.usage]. For data with a history, it returns the figure of the newest snapshot, and counts nothing.
+func (n *volumeDir) recentUsage(k disk) int64 {
+	if list, _ := n.history(k).List(); len(list) > 0 && time.Since(list[len(list)-1].Until) < 2*timedEvery {
+		return list[len(list)-1].Used
+	}
+	return k.usage()
+}
+
 // usage returns the space that the data takes now, in bytes.
 func (k disk) usage() int64 {
-	if k.device() != "" {
+	if k.knowsUsage() {
 		return k.used()
 	}
 	bytes, _ := k.walk()

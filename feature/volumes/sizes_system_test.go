@@ -31,7 +31,7 @@ func TestAnExactListShowsWhatNewSmallFilesTake(t *testing.T) {
 		}
 	}
 
-	if used := s.List(t.Context(), AllNamespaces)[0].Used; used < files*block || used > 2*files*block {
+	if used := s.List(t.Context(), nil, AllNamespaces)[0].Used; used < files*block || used > 2*files*block {
 		t.Errorf("%d files take %d bytes, want between one and two blocks for each", files, used)
 	}
 }

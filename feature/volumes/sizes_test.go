@@ -22,29 +22,29 @@ func TestAListShowsAnEarlierCountOfManyFilesWithItsTime(t *testing.T) {
 			}
 		}
 
-		s.List(t.Context())
+		s.List(t.Context(), nil)
 		grow("a")
-		expect("with few files", s.List(t.Context())[0], 1, time.Time{})
+		expect("with few files", s.List(t.Context(), nil)[0], 1, time.Time{})
 
 		for n := range 10 * fewFiles {
 			must(t, os.WriteFile(fmt.Sprint(dir, "/", n), nil, 0o600))
 		}
-		s.List(t.Context())
+		s.List(t.Context(), nil)
 		counted := time.Now()
 		grow("b")
-		expect("with many files", s.List(t.Context())[0], 1, counted)
-		expect("on request in another namespace", s.List(t.Context(), "other")[0], 1, counted)
-		expect("on request", s.List(t.Context(), k.Live.Key.Namespace)[0], 2, time.Time{})
+		expect("with many files", s.List(t.Context(), nil)[0], 1, counted)
+		expect("on request in another namespace", s.List(t.Context(), nil, "other")[0], 1, counted)
+		expect("on request", s.List(t.Context(), nil, k.Live.Key.Namespace)[0], 2, time.Time{})
 
 		grow("c")
 		synctest.Sleep(10 * fewFiles * restPerFile)
-		expect("later", s.List(t.Context())[0], 3, time.Time{})
+		expect("later", s.List(t.Context(), nil)[0], 3, time.Time{})
 
 		grow("d")
 		counted = time.Now()
 		_, err := Used(s, k.Live.Key, k.Live.Version())
 		must(t, err)
 		grow("e")
-		expect("after a measurement", s.List(t.Context())[0], 4, counted)
+		expect("after a measurement", s.List(t.Context(), nil)[0], 4, counted)
 	})
 }

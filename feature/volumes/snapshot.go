@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/feature/volumes/extents"
 	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
@@ -36,7 +37,8 @@ func SnapshotCost(ctx context.Context, s *Store, key api.Key) (Cost, error) {
 	}
 	n := s.name(key)
 	r, err := n.read()
-	cost := n.disk(home).cost(v.Size)
+	cost := n.disk(home).cost(n.disk(home).usage(), v.Size)
+	cost.Spare += s.yieldable()
 	var kept []*record.Data
 	for _, d := range r.Data {
 		if d.IsKeptSnapshot() && d.Series() == "" {
@@ -65,14 +67,14 @@ func (s *Store) homeOf(ctx context.Context, key api.Key) (host.Volume, *record.D
 	return live.Volume, home, n.mount(n.disk(home))
 }
 
-func (k disk) cost(size int64) Cost {
-	used := k.usage()
+// cost returns the cost of a copy of some files of the data.
+func (k disk) cost(used, size int64) Cost {
 	c := Cost{Used: used, Copied: used, Needs: used, Spare: k.spare()}
 	switch {
-	case k.sized():
+	case k.sized() || size > 0:
 		log := max(64<<20, size/2048) // as mkfs.xfs chooses it
 		c.Needs += used/16 + log + 16<<20
-	case mirror.Shares(k.at("fs")):
+	case extents.Shares(k.root()):
 		c.Copied = 0 // it still needs the space, once the pods have overwritten their files
 	}
 	return c
@@ -93,7 +95,12 @@ func TakeSnapshot(ctx context.Context, s *Store, key api.Key, tag string) (recor
 	if err := n.tidy(0, s.Known(ctx, key)); err != nil { // so a series of updates keeps at most one snapshot too many
 		return record.Data{}, err
 	}
-	return s.keepInstant(ctx, v, home, v, tag)
+	var kept record.Data
+	err = s.retrying(ctx, key, func() (err error) {
+		kept, err = s.keepInstant(ctx, v, home, v, tag)
+		return err
+	})
+	return kept, err
 }
 
 // keepInstant copies the home of v to a new snapshot of the volume owner. The caller holds receiving for both names.
@@ -102,20 +109,21 @@ func (s *Store) keepInstant(ctx context.Context, v host.Volume, home *record.Dat
 	var at time.Time
 	clone := func(ctx context.Context, k disk) error {
 		return source.whileMounted(source.disk(home), func() (err error) {
-			at, err = s.copyInstant(ctx, v, home, k)
+			at, err = s.copyInstant(ctx, s.held(v, home), k)
 			return err
 		})
 	}
 	mark := func(d *record.Data, bytes int64) { d.MarkSnapshot(owner, tag, at, bytes) }
-	return s.name(owner.Key).addCopy(ctx, source.disk(home), v.Size, clone, mark)
+	k := source.disk(home)
+	return s.name(owner.Key).addCopy(ctx, k, k.usage(), v.Size, clone, mark)
 }
 
-// addCopy adds data that can take the files of a source, and has clone fill it. mark gives the complete data its role, and gets its size.
-// Nothing stays after a failure. The caller holds receiving.
+// addCopy adds data that can take the used bytes of a source, and has clone fill it. mark gives the complete data its role, and gets its
+// size. Nothing stays after a failure. The caller holds receiving.
 func (n *volumeDir) addCopy(
-	ctx context.Context, source disk, volumeSize int64, clone func(context.Context, disk) error, mark func(*record.Data, int64),
+	ctx context.Context, source disk, used, volumeSize int64, clone func(context.Context, disk) error, mark func(*record.Data, int64),
 ) (record.Data, error) {
-	kept, size, err := n.addBeside(source, volumeSize)
+	kept, size, err := n.addBeside(source, used, volumeSize)
 	if err != nil {
 		return record.Data{}, err
 	}
@@ -170,16 +178,16 @@ func (k disk) whileRoom(ctx context.Context) (guarded context.Context, done func
 }
 
 // addBeside adds empty data that can take the files of a home, and returns it with its size.
-func (n *volumeDir) addBeside(home disk, volumeSize int64) (d *record.Data, size int64, err error) {
-	cost := home.cost(volumeSize)
+func (n *volumeDir) addBeside(home disk, used, volumeSize int64) (d *record.Data, size int64, err error) {
+	cost := home.cost(used, volumeSize)
 	if err := home.room(cost.Needs); err != nil {
 		return nil, 0, err
 	}
-	if home.sized() && volumeSize > 0 { // a volume whose size was removed continues in a directory, as after a move
+	if volumeSize > 0 { // a volume whose size was removed continues in a directory, as after a move
 		size = max(volumeSize, cost.Used, 1<<20)
 	}
 
-	err = n.updateWith(func(k disk) error { return k.createThin(size) }, func(r *record.Record) error {
+	err = n.updateWith(func(k disk) error { return n.createThin(k, size) }, func(r *record.Record) error {
 		d = r.Add("", record.Partial)
 		return nil
 	})
@@ -187,23 +195,18 @@ func (n *volumeDir) addBeside(home disk, volumeSize int64) (d *record.Data, size
 }
 
 // copyInstant copies a home into empty data, and returns when those files were current.
-func (s *Store) copyInstant(ctx context.Context, v host.Volume, home *record.Data, k disk) (at time.Time, err error) {
-	n, to := s.name(v.Key), &mirror.Target{Dir: k.data()}
-	clone := func(ctx context.Context, dir string, _ []mirror.File) error {
-		at = time.Now()
-		_, err := to.Clone(ctx, dir)
-		return err
+func (s *Store) copyInstant(ctx context.Context, h held, k disk) (at time.Time, err error) {
+	to := &mirror.Target{Dir: k.data()}
+	if !h.canHaveHistory(s.Known(ctx, h.Key)) && (h.Live || !k.sized()) {
+		_, at, err = s.cloneInstant(ctx, h, to)
+		return at, err
 	}
 
-	switch {
-	case v.Live:
-		err = clone(ctx, n.disk(home).data(), nil)
-	case k.sized(): // the pods wait only for a clone within their own file system
-		err = s.snapshot(ctx, v, home, "keep", clone)
-	default:
-		_, err = s.cloneInstant(ctx, n, home, to)
-		at = time.Now()
-	}
+	defer s.thin(ctx, h.Key)
+	err = s.withInstant(ctx, h, "keep", func(ctx context.Context, from instant) error { // the pods don't wait for the copy
+		at = from.at
+		return to.Fill(ctx, from.Source)
+	})
 	return at, err
 }
 

@@ -4,6 +4,7 @@ package volumes
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -92,7 +93,7 @@ func TestSnapshotThatDoesNotFitLeavesNothing(t *testing.T) {
 	}
 
 	_, err := TakeSnapshot(t.Context(), h.Store, h.volume.Key, "tag")
-	if failure, ok := err.(*lifecycle.Error); !ok || failure.Code != api.DiskFull {
+	if failure, ok := errors.AsType[*lifecycle.Error](err); !ok || failure.Code != api.DiskFull {
 		t.Errorf("got %v", err)
 	}
 	if left, _ := filepath.Glob(h.Dir + "/*/*/image"); len(left) != 1 {
@@ -103,7 +104,7 @@ func TestSnapshotThatDoesNotFitLeavesNothing(t *testing.T) {
 func TestSnapshotOfAVolumeWhoseSizeWasRemovedHasNoLimit(t *testing.T) {
 	h := sizedHome(t, 100<<20)
 	n := h.name(h.volume.Key)
-	d, size, err := n.addBeside(h.disk, 0)
+	d, size, err := n.addBeside(h.disk, 0, 0)
 	if err != nil || size != 0 || n.disk(d).sized() {
 		t.Errorf("it has the size %d, %v", size, err)
 	}

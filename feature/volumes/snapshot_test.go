@@ -21,7 +21,7 @@ func TestSnapshotsAreBoundedByCountAndAge(t *testing.T) {
 		t.Helper()
 		must(t, s.Tidy(t.Context(), after))
 		var got []string
-		for _, item := range s.List(t.Context()) {
+		for _, item := range s.List(t.Context(), nil) {
 			if item.Role == record.Snapshot {
 				got = append(got, item.Tag)
 			}
@@ -38,7 +38,7 @@ func TestSnapshotsAreBoundedByCountAndAge(t *testing.T) {
 	want(0, "1", "2", "3") // the last one's change may yet fail
 	k.Live.Fields[volume.FieldSnapshot] = volume.Snapshot{Request: volume.Request{Machine: "m1", From: host.FromSnapshot + "3"}}.Value()
 	want(time.Hour, "2", "3")
-	oldest := s.List(t.Context())[3] // after the home, and two that are discarded
+	oldest := s.List(t.Context(), nil)[3] // after the home, and two that are discarded
 	if cost, err := SnapshotCost(t.Context(), s, k.Live.Key); oldest.Tag != "2" || cost.Evicts != oldest.Name {
 		t.Errorf("the next one is said to evict %q, %v; want %+v", cost.Evicts, err, oldest)
 	}
@@ -62,7 +62,7 @@ func TestUpdatesAndRetriesEvictNoSnapshotOfAPerson(t *testing.T) {
 	}
 
 	must(t, s.Tidy(t.Context(), 0))
-	left := slices.DeleteFunc(s.List(t.Context()), func(i Item) bool { return i.Role != record.Snapshot })
+	left := slices.DeleteFunc(s.List(t.Context(), nil), func(i Item) bool { return i.Role != record.Snapshot })
 	if len(left) != 3 || left[0].Tag != "ADA" || left[1].Tag != record.UpdateTag+"2" {
 		t.Errorf("left: %+v", left)
 	}

@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
-
-	"starling.dev/starling/feature/volumes/mirror"
 )
 
 // overwrite writes the first MiB of a volume's table in place, as a database does. It calls between before each one.
@@ -35,7 +33,7 @@ func TestSmallVolumeCanBeOverwrittenDuringASnapshot(t *testing.T) {
 	h := sizedHome(t, 100<<20)
 	must(t, h.overwrite(80, func() {}))
 
-	must(t, h.snapshot(t.Context(), h.volume, h.data, "copy", func(context.Context, string, []mirror.File) error {
+	must(t, h.withInstant(t.Context(), h.held(h.volume, h.data), "copy", func(context.Context, instant) error {
 		return h.overwrite(80, func() {})
 	}))
 
@@ -56,7 +54,7 @@ func checkSnapshotGivesWay(t *testing.T, size int64) {
 	must(t, h.overwrite(450, func() {}))
 	_, err := h.Use(t.Context(), "pod", h.volume.Key, h.volume.Claim.Version(h.volume.ID))
 	must(t, err)
-	running := make(semaphore, 1) // taken while the pod is paused
+	var running semaphore // taken while the pod is paused
 	h.Pause = func(_ context.Context, _ string, paused bool) error {
 		if paused {
 			return running.take(t.Context())
@@ -66,13 +64,13 @@ func checkSnapshotGivesWay(t *testing.T, size int64) {
 	}
 
 	began, wrote := false, make(chan error, 1)
-	err = h.snapshot(t.Context(), h.volume, h.data, "copy", func(ctx context.Context, _ string, _ []mirror.File) error {
+	err = h.withInstant(t.Context(), h.held(h.volume, h.data), "copy", func(ctx context.Context, _ instant) error {
 		began = true
 		written := make(chan struct{})
 		go func() {
 			defer close(written)
 			wrote <- h.overwrite(450, func() {
-				running <- struct{}{}
+				_ = running.take(t.Context())
 				running.release()
 			})
 		}()

@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/feature/volumes/mirror"
 	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/kinds/volume/record"
@@ -54,21 +55,33 @@ type Store struct {
 	Earlier func(ctx context.Context, volume api.Key, field, name string) iter.Seq[string]
 	// Withdrawn reports whether a machine is known to run, and to be silent only because it can't write. Optional.
 	Withdrawn func(ctx context.Context, machine string) bool
-	Log       *slog.Logger
+	// Pools lets the store create a pool, which stays mounted until [Unmount].
+	Pools bool
+	// Deputy is a command that calls [Deputize]. It runs while no peer does. Optional.
+	Deputy []string
+	// Again runs a step of a volume again.
+	Again func(ctx context.Context, key api.Key, step string)
+	Log   *slog.Logger
 
-	synced  *SyncStore // nil without [WithSync]
-	names   sync.Map   // of *volumeDir, by key
-	pausing sync.Mutex // held while pods are paused
+	synced       *SyncStore // nil without [WithSync]
+	names        sync.Map   // of *volumeDir, by key
+	isComparable atomic.Bool
+	tagging      syncs.KeyedMutex // by namespace; held while its volumes get a snapshot with a tag
+	pausing      semaphore        // held while pods are paused
 }
 
 // volumeDir is the directory of all volumes of one name. Its locks are listed in the order in which they are taken.
 type volumeDir struct {
-	dir string
+	dir   string
+	key   api.Key
+	owner *Store
 	// sending, receiving and repository each allow one operation at a time.
 	sending, receiving, repository semaphore
 	saved                          backedUp // guarded by repository
+	// drafting allows one snapshot to be added to a history at a time.
+	drafting semaphore
 	// starting keeps pods from starting to use the volume during a pause.
-	starting sync.Mutex
+	starting semaphore
 	// mu guards the record, the file systems and the fields below.
 	mu        sync.Mutex
 	targets   map[string]target // by directory
@@ -79,23 +92,51 @@ type volumeDir struct {
 	progress  atomic.Pointer[Progress]
 	copied    sync.Map // of copyTime, by machine
 	counts    counts
+	histories sync.Map // of *history.History, by disk
+	swept     sync.Map // the disks whose history has been swept
+	bases     sync.Map // of base, by machine
+	pace      pace
+	isFork    atomic.Bool // as of the last call of thin
+	homeSize  atomic.Pointer[homeSize]
+	// isConverting says that the pods have to stop for a conversion, and isImporting that an import holds starting.
+	isConverting, isImporting atomic.Bool
+	// besideData has the bytes of an image that were not those of its data at the last count, by disk.
+	besideData sync.Map
 	// swapping keeps the spare file from being overwritten while a reader still has it open as the record.
 	swapping sync.RWMutex
 }
 
-// semaphore is a lock whose wait ends with a context. Its capacity is 1.
-type semaphore chan struct{}
+// semaphore is a lock whose wait ends with a context. The zero value is free.
+type semaphore struct {
+	once  sync.Once
+	taken chan struct{} // its capacity is 1
+}
 
-func (s semaphore) take(ctx context.Context) error {
+func (s *semaphore) slot() chan struct{} {
+	s.once.Do(func() { s.taken = make(chan struct{}, 1) })
+	return s.taken
+}
+
+func (s *semaphore) take(ctx context.Context) error {
 	select {
-	case s <- struct{}{}:
+	case s.slot() <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (s semaphore) release() { <-s }
+// tryTake takes the lock if it is free, and reports whether it was.
+func (s *semaphore) tryTake() bool {
+	select {
+	case s.slot() <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s *semaphore) release() { <-s.slot() }
 
 // target is a directory that mirrors one version of the data.
 type target struct {
@@ -112,11 +153,13 @@ func (n *volumeDir) target(dir, version string) *mirror.Target {
 
 func (s *Store) name(key api.Key) *volumeDir {
 	n, _ := s.names.LoadOrStore(key, &volumeDir{
-		dir:     filepath.Join(s.Dir, url.PathEscape(key.Namespace+"."+key.Name)),
-		sending: make(semaphore, 1), receiving: make(semaphore, 1), repository: make(semaphore, 1), targets: map[string]target{},
+		dir: filepath.Join(s.Dir, url.PathEscape(key.Namespace+"."+key.Name)), key: key, owner: s, targets: map[string]target{},
 	})
 	return n.(*volumeDir)
 }
+
+// known returns the log's view of the name, for a caller without a context.
+func (n *volumeDir) known() Known { return n.owner.Known(context.Background(), n.key) }
 
 // keys returns the names that have a directory.
 func (s *Store) keys() (list []api.Key) {
@@ -163,7 +206,7 @@ func (n *volumeDir) read() (*record.Record, error) {
 
 // update changes the record durably, unless change fails. New data gets the given size.
 func (n *volumeDir) update(size int64, change func(*record.Record) error) error {
-	return n.updateWith(func(k disk) error { return k.create(size) }, change)
+	return n.updateWith(func(k disk) error { return n.create(k, size) }, change)
 }
 
 // updateWith is like update, with a function that creates new data.
@@ -214,14 +257,22 @@ func (s *Store) Hold(ctx context.Context, v host.Volume, h host.Hold) (c host.Cl
 	}
 
 	n := s.name(v.Key)
-	err = n.update(v.Size, func(r *record.Record) (err error) {
-		old := slices.Clone(r.Data)
+	hold := func(r *record.Record) (err error) {
+		old, term := slices.Clone(r.Data), r.Learn(v.ID, v.Claim).Term
 		c, err = r.Hold(v, h)
-		if d := r.Find(v.ID, record.Home); err == nil && slices.Contains(old, d) {
+		d := r.Find(v.ID, record.Home)
+		if err == nil && d != nil && c.Term > term {
+			d.NoteBeginning(time.Now())
+		}
+		if err == nil && slices.Contains(old, d) {
 			return s.open(ctx, n, d)
 		}
 		return err
-	})
+	}
+	err = s.retrying(ctx, v.Key, func() error { return n.update(v.Size, hold) })
+	if err == nil && n.isConverting.Load() {
+		return c, errConverting
+	}
 	return c, err
 }
 
@@ -242,7 +293,7 @@ func (s *Store) open(ctx context.Context, n *volumeDir, d *record.Data) error {
 		}
 	}
 	s.Log.Warn("the file system of a volume has stopped; mounting it again", "dir", k.at("fs"))
-	if err := k.unmountEverywhere(); err != nil {
+	if err := k.fileSystem().unmountEverywhere(); err != nil {
 		return err
 	}
 	return k.open()
@@ -257,8 +308,10 @@ func (s *Store) Close(ctx context.Context, key api.Key, id string) error {
 // Use implements host.Volumes.
 func (s *Store) Use(ctx context.Context, podID string, key api.Key, version string) (dir string, err error) {
 	n := s.name(key)
-	n.starting.Lock()
-	defer n.starting.Unlock()
+	if err := n.starting.take(ctx); err != nil {
+		return "", err
+	}
+	defer n.starting.release()
 	err = n.update(0, func(r *record.Record) error {
 		d, err := r.Use(podID, version)
 		if err != nil {
@@ -300,8 +353,11 @@ func (s *Store) release(ended func(podID, dir string) bool) (err error) {
 }
 
 // Limit implements host.Volumes.
-func (s *Store) Limit(_ context.Context, v host.Volume) error {
-	n := s.name(v.Key)
+func (s *Store) Limit(ctx context.Context, v host.Volume) error {
+	return s.retrying(ctx, v.Key, func() error { return s.name(v.Key).limitHome(v) })
+}
+
+func (n *volumeDir) limitHome(v host.Volume) error {
 	return n.update(0, func(r *record.Record) error {
 		d, err := r.Held(v.Claim.Version(v.ID))
 		if err != nil {
@@ -309,7 +365,7 @@ func (s *Store) Limit(_ context.Context, v host.Volume) error {
 		}
 		k := n.disk(d)
 		if !k.sized() {
-			return errors.New("its directory was created without a size; it gets one when it is moved or restored")
+			return errors.New("its directory was created without a size; it gets one with `peer volume convert`")
 		}
 		if err := n.limit(k, v.Size); err != nil {
 			return err
@@ -335,7 +391,8 @@ func (s *Store) Probe(key api.Key) error {
 
 // Unmount unmounts all file systems of the store in a directory.
 func Unmount(dir string) error {
-	images, err := filepath.Glob(filepath.Join(dir, "*", "*", "image"))
+	images, err := filepath.Glob(filepath.Join(dir, "*.*", "*", "image"))
+	err = errors.Join(err, poolIn(dir).unmount())
 	for _, image := range images {
 		err = errors.Join(err, disk(filepath.Dir(image)).unmount())
 	}

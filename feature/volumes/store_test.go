@@ -22,7 +22,7 @@ func holding(t *testing.T) (*Store, *Known, string) {
 	if k.Live.Claim, err = s.Hold(t.Context(), k.Live.Volume, host.Hold{Machine: "m1", From: host.FromEmpty}); err != nil {
 		t.Fatal(err)
 	}
-	return s, k, s.List(t.Context())[0].Dir
+	return s, k, s.List(t.Context(), nil)[0].Dir
 }
 
 func TestOnlyDeletedDataExpires(t *testing.T) {

@@ -38,8 +38,6 @@ type SyncConfig struct {
 	Swap func(ctx context.Context, volume string, old, next []byte) ([]byte, error)
 	// LeaseEnded reports whether this machine has certainly lost the lease of a volume.
 	LeaseEnded func(ctx context.Context, volume string) bool
-	// Again runs a step of a volume again.
-	Again func(ctx context.Context, key api.Key, step string)
 }
 
 // SyncStore adds synchronous volumes to a store. It implements host.Volumes and host.Syncer.
@@ -55,7 +53,7 @@ func WithSync(s *Store, cfg SyncConfig) *SyncStore {
 	s.synced = &SyncStore{Volumes: s, store: s, cfg: cfg}
 	s.synced.node = &pair.Node{
 		Machine: cfg.Machine, Records: images{s, cfg}, Images: images{s, cfg},
-		Swap: cfg.Swap, Call: s.synced.request, Pull: s.Pull, Kill: s.synced.kill, LeaseEnded: cfg.LeaseEnded, Again: cfg.Again,
+		Swap: cfg.Swap, Call: s.synced.request, Pull: s.Pull, Kill: s.synced.kill, LeaseEnded: cfg.LeaseEnded, Again: s.Again,
 		Lock: new(syncs.KeyedMutex).Lock, Sleep: syncs.After, Token: rand.Text,
 	}
 	return s.synced
@@ -141,29 +139,17 @@ func (s *SyncStore) Watch(ctx context.Context) {
 				ctx, cancel := context.WithCancel(ctx)
 				defer cancel()
 				go s.keepWriteThrough(ctx, dir) // apart from the watchers, since a freeze may block it
-				s.node.Watch(ctx, keyOf(dir), filepath.Base(dir), s.warnOnce(keyOf(dir), "a synchronous volume can't go on here"))
+				warn := s.store.warnOnce("a synchronous volume can't go on here", "volume", keyOf(dir))
+				s.node.Watch(ctx, keyOf(dir), filepath.Base(dir), warn)
 			})
 		}
 	}
 }
 
 func (s *SyncStore) keepWriteThrough(ctx context.Context, dir string) {
-	warn := s.warnOnce(keyOf(dir), "a synchronous volume may hang if it loses its copy")
+	warn := s.store.warnOnce("a synchronous volume may hang if it loses its copy", "volume", keyOf(dir))
 	for syncs.Tick(ctx, 250*time.Millisecond) {
-		if err := (drbd.Device{Dir: dir}).KeepWriteThrough(); err != nil {
-			warn(err)
-		}
-	}
-}
-
-// warnOnce returns a function that logs an error unless it repeats the last one.
-func (s *SyncStore) warnOnce(key api.Key, message string) func(error) {
-	var last string
-	return func(err error) {
-		if err.Error() != last {
-			s.store.Log.Warn(message, "volume", key, "error", err)
-		}
-		last = err.Error()
+		warn(drbd.Device{Dir: dir}.KeepWriteThrough())
 	}
 }
 

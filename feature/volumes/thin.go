@@ -26,9 +26,9 @@ func (k disk) reservesSpace() bool {
 func (k disk) markThin() error { return fsync.Replace(k.at("thin"), nil) }
 
 // createThin is like create, but reserves no space.
-func (k disk) createThin(size int64) error {
+func (n *volumeDir) createThin(k disk, size int64) error {
 	if size == 0 {
-		return k.create(0)
+		return n.create(k, 0)
 	}
 	if err := cmp.Or(os.MkdirAll(string(k), 0o700), k.markThin()); err != nil {
 		return err

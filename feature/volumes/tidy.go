@@ -43,6 +43,8 @@ type Known struct {
 	Former string
 	// KeepIsNew means that the choice of the backups to keep has changed in the last day.
 	KeepIsNew bool
+	// Upgraded means that the peers of all machines know the pool and histories.
+	Upgraded bool
 }
 
 // role returns the role of data, as people see it unless it is discarded.
@@ -129,12 +131,10 @@ func (s *Store) Run(ctx context.Context) error {
 func (s *Store) Tidy(ctx context.Context, passed time.Duration) (err error) {
 	for _, key := range s.keys() {
 		n := s.name(key)
-		select {
-		case n.receiving <- struct{}{}:
+		if n.receiving.tryTake() {
 			known := s.Known(ctx, key)
 			err = errors.Join(err, n.tidy(passed, known), n.measureAside(known))
 			n.receiving.release()
-		default:
 		}
 		if s.synced != nil {
 			err = errors.Join(err, s.synced.tidy(ctx, key, s.Known(ctx, key)))
@@ -152,7 +152,7 @@ func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 		for _, d := range r.Data {
 			d.Unwanted += passed
 			switch {
-			case k.keeps(d) == 0:
+			case k.keeps(d) == 0, n.keepsForHistory(d, k):
 				d.Unwanted = 0
 			case d.Unwanted < k.keeps(d) && !k.isSurplus(r, d), n.disk(d).isPaired():
 			case k.getsLastDay(d):
@@ -160,7 +160,7 @@ func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 			default:
 				expired = append(expired, d.Name)
 			}
-			if k.isRetired(d) && n.disk(d).reservesSpace() {
+			if (k.isRetired(d) || (k.Surplus && n.keepsForHistory(d, k))) && n.disk(d).reservesSpace() {
 				_ = n.disk(d).trim() // it only saves space
 			}
 		}
@@ -186,15 +186,17 @@ func (n *volumeDir) discard(name string, may func(*record.Data) bool) error {
 		d.Role, d.Volume = record.Partial, "" // nothing uses it after a crash
 		return nil
 	})
-	if err == nil {
-		err = n.disk(d).remove()
-	}
 	if err != nil {
+		return err
+	}
+	root := n.disk(d).root()
+	if err := n.disk(d).remove(); err != nil {
 		return err
 	}
 	return n.update(0, func(r *record.Record) error {
 		r.Data = slices.DeleteFunc(r.Data, func(d *record.Data) bool { return d.Name == name })
-		maps.DeleteFunc(n.targets, func(dir string, _ target) bool { return strings.HasPrefix(dir, n.disk(d).at("fs")) })
+		maps.DeleteFunc(n.targets, func(dir string, _ target) bool { return strings.HasPrefix(dir, root) })
+		n.histories.Delete(n.disk(d))
 		return nil
 	})
 }
@@ -215,10 +217,14 @@ type Item struct {
 // AllNamespaces stands for every namespace in the arguments of [Store.List].
 const AllNamespaces = "*"
 
-// List returns all data, and makes it readable. In the namespaces that exact names, it counts all files again.
-func (s *Store) List(ctx context.Context, exact ...string) (list []Item) {
+// List returns the data of the wanted names, or of all for nil, and makes it readable. In the namespaces that exact names, it counts all
+// files again.
+func (s *Store) List(ctx context.Context, wanted func(api.Key) bool, exact ...string) (list []Item) {
 	began := time.Now()
 	for _, key := range s.keys() {
+		if wanted != nil && !wanted(key) {
+			continue
+		}
 		n := s.name(key)
 		r, err := n.read()
 		if err != nil { // the volume's status has the error
@@ -314,11 +320,12 @@ func (s *Store) Dirs() iter.Seq2[api.Key, string] {
 		for _, key := range s.keys() {
 			r, _ := s.name(key).read()
 			for _, d := range r.Data {
-				k, file := s.name(key).disk(d), "fs"
+				k := s.name(key).disk(d)
+				file := k.root()
 				if k.sized() {
-					file = "image"
+					file = k.at("image")
 				}
-				if !yield(key, k.at(file)) {
+				if !yield(key, file) {
 					return
 				}
 			}

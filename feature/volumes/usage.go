@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"context"
-	"os"
 	"slices"
 	"time"
 
@@ -37,7 +36,9 @@ func (s *Store) Usage(key api.Key, version string, size int64) (Usage, error) {
 
 	k := n.disk(d)
 	u := Usage{Dir: k.data(), FullBelow: fullBelow(size)}
-	if k.sized() && k.device() != "" {
+	if k.sized() && k.hasHistory() {
+		u.Used = n.recentUsage(k)
+	} else if k.knowsUsage() {
 		u.Snapshot = k.hasSnapshot()
 		u.Used = k.used()
 		u.Snapshot = u.Snapshot || k.hasSnapshot()
@@ -45,8 +46,8 @@ func (s *Store) Usage(key api.Key, version string, size int64) (Usage, error) {
 	return u, nil
 }
 
-// Used returns the bytes that one version of a volume takes at its home. It counts all files of a volume without a size, and
-// [Store.List] then shows that count.
+// Used returns the bytes that one version of a volume takes at its home. It counts all files unless its file system can
+// tell, and [Store.List] then shows that count.
 func Used(s *Store, key api.Key, version string) (int64, error) {
 	n := s.name(key)
 	r, err := n.read()
@@ -58,7 +59,7 @@ func Used(s *Store, key api.Key, version string) (int64, error) {
 		return 0, err
 	}
 
-	if n.disk(d).sized() {
+	if n.disk(d).sized() && !n.disk(d).hasHistory() {
 		return n.disk(d).usage(), nil
 	}
 	counted := <-n.counts.start(n.disk(d), d)
@@ -83,8 +84,5 @@ func CopyTimes(ctx context.Context, s *Store) map[api.Key]time.Time {
 }
 
 func (k disk) hasSnapshot() bool {
-	return slices.ContainsFunc([]string{"copy", "backup", "keep"}, func(purpose string) bool {
-		_, err := os.Lstat(k.snapshot(purpose))
-		return err == nil
-	})
+	return slices.ContainsFunc([]string{"copy", "backup", "keep"}, k.hasClone)
 }

@@ -51,7 +51,7 @@ func Packages() []Package {
 		{"ca-certificates", "", Depends, "registries and certificate authorities"},
 		{"openssh-client", "ssh", Recommends, "adding other machines from this one"},
 		{"restic", "restic", Recommends, "backups of volumes"},
-		{"xfsprogs", "mkfs.xfs", Recommends, "volumes with a size"},
+		{"xfsprogs", "mkfs.xfs", Recommends, "volumes with a size, and the history of volumes on ext4"},
 		{"drbd-utils", "drbdsetup", Suggests, "synchronous volumes; on Ubuntu, the kernel's module is in " + UbuntuModules},
 	}
 }

@@ -447,22 +447,24 @@ type PodSpecVolume struct {
 
 func newPodSpecVolume(flat api.Fields, at string) PodSpecVolume { return PodSpecVolume{flat, at} }
 
-func (v PodSpecVolume) Size() int64          { return v.flat.Bytes(v.at + ".size") }
-func (v PodSpecVolume) HasSize() bool        { return v.flat.Has(v.at + ".size") }
-func (v PodSpecVolume) Type() string         { return v.flat.String(v.at + ".type") }
-func (v PodSpecVolume) HasType() bool        { return v.flat.Has(v.at + ".type") }
-func (v PodSpecVolume) Copies() int64        { return v.flat.Int(v.at + ".copies") }
-func (v PodSpecVolume) HasCopies() bool      { return v.flat.Has(v.at + ".copies") }
-func (v PodSpecVolume) Sync() bool           { return v.flat.Bool(v.at + ".sync") }
-func (v PodSpecVolume) HasSync() bool        { return v.flat.Has(v.at + ".sync") }
-func (v PodSpecVolume) Every() time.Duration { return v.flat.Duration(v.at + ".every") }
-func (v PodSpecVolume) HasEvery() bool       { return v.flat.Has(v.at + ".every") }
-func (v PodSpecVolume) OnLoss() string       { return v.flat.String(v.at + ".onLoss") }
-func (v PodSpecVolume) HasOnLoss() bool      { return v.flat.Has(v.at + ".onLoss") }
-func (v PodSpecVolume) Grace() time.Duration { return v.flat.Duration(v.at + ".grace") }
-func (v PodSpecVolume) HasGrace() bool       { return v.flat.Has(v.at + ".grace") }
-func (v PodSpecVolume) Snapshot() bool       { return v.flat.Bool(v.at + ".snapshot") }
-func (v PodSpecVolume) HasSnapshot() bool    { return v.flat.Has(v.at + ".snapshot") }
+func (v PodSpecVolume) Size() int64            { return v.flat.Bytes(v.at + ".size") }
+func (v PodSpecVolume) HasSize() bool          { return v.flat.Has(v.at + ".size") }
+func (v PodSpecVolume) Type() string           { return v.flat.String(v.at + ".type") }
+func (v PodSpecVolume) HasType() bool          { return v.flat.Has(v.at + ".type") }
+func (v PodSpecVolume) Copies() int64          { return v.flat.Int(v.at + ".copies") }
+func (v PodSpecVolume) HasCopies() bool        { return v.flat.Has(v.at + ".copies") }
+func (v PodSpecVolume) Sync() bool             { return v.flat.Bool(v.at + ".sync") }
+func (v PodSpecVolume) HasSync() bool          { return v.flat.Has(v.at + ".sync") }
+func (v PodSpecVolume) Every() time.Duration   { return v.flat.Duration(v.at + ".every") }
+func (v PodSpecVolume) HasEvery() bool         { return v.flat.Has(v.at + ".every") }
+func (v PodSpecVolume) OnLoss() string         { return v.flat.String(v.at + ".onLoss") }
+func (v PodSpecVolume) HasOnLoss() bool        { return v.flat.Has(v.at + ".onLoss") }
+func (v PodSpecVolume) Grace() time.Duration   { return v.flat.Duration(v.at + ".grace") }
+func (v PodSpecVolume) HasGrace() bool         { return v.flat.Has(v.at + ".grace") }
+func (v PodSpecVolume) History() time.Duration { return v.flat.Duration(v.at + ".history") }
+func (v PodSpecVolume) HasHistory() bool       { return v.flat.Has(v.at + ".history") }
+func (v PodSpecVolume) Snapshot() bool         { return v.flat.Bool(v.at + ".snapshot") }
+func (v PodSpecVolume) HasSnapshot() bool      { return v.flat.Has(v.at + ".snapshot") }
 func (v PodSpecVolume) Snapshots() PodSpecVolumeSnapshots {
 	return newPodSpecVolumeSnapshots(v.flat, v.at+".snapshots")
 }

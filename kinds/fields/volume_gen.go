@@ -27,6 +27,8 @@ func (v VolumeSpec) OnLoss() string                 { return api.Fields(v).Strin
 func (v VolumeSpec) HasOnLoss() bool                { return api.Fields(v).Has("spec.onLoss") }
 func (v VolumeSpec) Grace() time.Duration           { return api.Fields(v).Duration("spec.grace") }
 func (v VolumeSpec) HasGrace() bool                 { return api.Fields(v).Has("spec.grace") }
+func (v VolumeSpec) History() time.Duration         { return api.Fields(v).Duration("spec.history") }
+func (v VolumeSpec) HasHistory() bool               { return api.Fields(v).Has("spec.history") }
 func (v VolumeSpec) Snapshot() bool                 { return api.Fields(v).Bool("spec.snapshot") }
 func (v VolumeSpec) HasSnapshot() bool              { return api.Fields(v).Has("spec.snapshot") }
 func (v VolumeSpec) Snapshots() VolumeSpecSnapshots { return VolumeSpecSnapshots(v) }

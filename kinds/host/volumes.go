@@ -144,6 +144,9 @@ type Send struct {
 	Images []string
 	// Pods are the IDs of the pods that will move too. If it is not nil, no other pod may use the volume.
 	Pods []string
+	// Within lets the home skip the round while the copy is younger than this, if nothing has changed or rounds cost much.
+	// It does not apply to a volume whose spec sets every.
+	Within time.Duration `json:"-"`
 }
 
 // Backup holds the arguments of [VolumeCare.Backup].

@@ -11,10 +11,12 @@ const (
 	Retention = 19
 	// Privacy adds closed projects and ports, the secret values of a revision, and exemptions for what existed before.
 	Privacy = 20
+	// History adds the pool and the timed snapshots of volumes, and copies that compare only the changed blocks.
+	History = 21
 )
 
 // Latest returns the level of this program.
-func Latest() int { return Privacy }
+func Latest() int { return History }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"

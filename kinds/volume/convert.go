@@ -13,16 +13,18 @@ import (
 
 // Turning sync on or off puts the file system on another device, so the pods stop as for a restore. The step hold asks for that
 // once the machine is ready. They start again when it has succeeded. A person's choice of the data in use founds a new pair, too.
+// `peer volume convert` stops the pods in the same way.
 
 // conversion stands for the ID of a restore in [DerivedRestore].
 const conversion = "sync"
 
-func (s State) isConverting() bool { return s.Status.Has(fieldConverting) }
+// IsConverting reports whether the pods have to stop for a conversion.
+func (s State) IsConverting() bool { return s.Status.Has(fieldConverting) }
 
 // mountedInConversion reports whether a pod has yet to stop for a conversion.
 func mountedInConversion(s State, users []User) bool {
 	hasMounts := func(u User) bool { return fields.PodStatus(u.Pod.Results["container"].Outputs).HasMounted() }
-	return (s.Sync != s.Claim.Sync || s.isConverting()) && slices.ContainsFunc(users, hasMounts)
+	return (s.Sync != s.Claim.Sync || s.IsConverting()) && slices.ContainsFunc(users, hasMounts)
 }
 
 // postponesConversion reports whether a conversion waits until the volumes of a group are on one machine. Their pods run no step before

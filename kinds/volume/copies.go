@@ -98,7 +98,11 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 
 	var copied, failed []string
 	for _, machine := range r.Assigned {
-		err := sendCopy(ctx, h, r.volume(in), machine, r.Shutdown != "")
+		send := host.Send{To: machine}
+		if r.Shutdown == "" && last.Early == "" && slices.Contains(last.Copied.Strings(), machine) {
+			send.Within = longestPause(defaultEvery, last.First, in.Now)
+		}
+		err := sendCopy(ctx, h, r.volume(in), send, r.Shutdown != "")
 		out.Full = noteRoom(out.Full, machine, err)
 		if err != nil {
 			failed = append(failed, err.Error())
@@ -122,9 +126,9 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 // lastAttempts is how often the last copy is tried. The machine is off before the step could be retried.
 const lastAttempts = 3
 
-func sendCopy(ctx context.Context, h host.Host, v host.Volume, machine string, isLast bool) (err error) {
+func sendCopy(ctx context.Context, h host.Host, v host.Volume, send host.Send, isLast bool) (err error) {
 	for range lastAttempts {
-		_, err = h.Volumes().Send(ctx, v, host.Send{To: machine})
+		_, err = h.Volumes().Send(ctx, v, send)
 		if err == nil || !isLast {
 			break
 		}
@@ -164,7 +168,7 @@ func lastCopyRecord(before []string, shutdown string, copied []string) codec.Raw
 // firstPause is the time between the first copies. It doubles up to spec.every, since a program sets up its data after its start.
 const firstPause = 5 * time.Second
 
-// Every returns the time between two updates of the copies of a volume with these fields.
+// Every returns the longest time between two updates of the copies of a volume with these fields.
 func Every(f api.Fields) time.Duration { return cmp.Or(fields.VolumeSpec(f).Every(), defaultEvery) }
 
 // nextCopy implements [lifecycle.Step.Next].
@@ -172,11 +176,22 @@ func nextCopy(f api.Fields, last time.Time) time.Time {
 	if sync := fields.VolumeStatus(f).Loops().Volume().Sync(); sync.HasState() {
 		return last.Add(syncPause(sync.State()))
 	}
-	pause := Every(f)
-	if f.Has(fieldFirst) {
-		pause = min(pause, max(last.Sub(f.Time(fieldFirst)).Abs(), firstPause))
+	pause := longestPause(Every(f), f.Time(fieldFirst), last)
+	if !fields.VolumeSpec(f).HasEvery() {
+		pause = min(pause, offerEvery)
 	}
 	return last.Add(pause)
+}
+
+// offerEvery is how often the home may update the copies of a volume whose spec does not set every.
+const offerEvery = 15 * time.Second
+
+// longestPause returns the time until the next copies are due. first is the time of the first ones after the volume's first use, or zero.
+func longestPause(every time.Duration, first, now time.Time) time.Duration {
+	if first.IsZero() {
+		return every
+	}
+	return min(every, max(now.Sub(first).Abs(), firstPause))
 }
 
 // failoverCandidates returns the machines that have data from which a volume may continue by itself, best first.

@@ -60,7 +60,7 @@ func serves(of lifecycle.Subject) bool {
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
 	list := slices.Concat(lostWrites(s, v), replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of), ofPasswords(v))
-	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of), setAside(s, v))
+	list = slices.Concat(list, staleCopies(s, of), stalled(s, of), failingBackup(s, of), setAside(s, v), limitedHistory(s, v))
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
 			if key != o.Key {
@@ -175,7 +175,7 @@ func ofData(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		return list
 	}
 
-	list = slices.Concat(list, setAside(s, v), ofPasswords(v))
+	list = slices.Concat(list, setAside(s, v), limitedHistory(s, v), ofPasswords(v))
 	for _, f := range ofUnprotected(of) {
 		f.Layer = finding.Evidence // so that the object's own notices come first
 		list = append(list, f)

@@ -32,6 +32,22 @@ func setAside(s *lifecycle.Scene, v State) (list []finding.Finding) {
 	return list
 }
 
+// historyLimited is the code of a history that gets fewer snapshots than it should.
+const historyLimited = "HistoryLimited"
+
+// limitedHistory reports the findings of a volume's home about its history.
+func limitedHistory(s *lifecycle.Scene, v State) (list []finding.Finding) {
+	for _, f := range s.Observed(v.Key) {
+		if f.Code == historyLimited && f.Machine == v.Home() {
+			list = append(list, finding.Finding{
+				Object: v.Key, Code: historyLimited, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
+				Sentence: fmt.Sprintf("%s: %s", v.Key, f.Sentence),
+			})
+		}
+	}
+	return list
+}
+
 // observedAtHome returns a fresh finding of a volume's home.
 func observedAtHome(s *lifecycle.Scene, o *lifecycle.Object, code string) (finding.Finding, bool) {
 	for _, f := range s.Observed(o.Key) {

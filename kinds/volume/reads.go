@@ -57,7 +57,7 @@ type nextHome struct {
 	// Expired is true if a rollback with data has lost its request.
 	Expired bool `path:"lapsed"`
 
-	// Mounted is true while sync is being turned on or off, and a pod has mounted volumes. It only runs the step hold again.
+	// Mounted is true while the volume is being converted, and a pod has mounted volumes. It only runs the step hold again.
 	Mounted bool `path:"mounted"`
 	// KeepSync is true while turning sync on or off has to wait; see [postponesConversion].
 	KeepSync bool `path:"postponed"`

@@ -142,7 +142,7 @@ func DeriveHalt(s State, derived api.Fields) {
 	switch r, _ := s.Restoring(); {
 	case s.RestoreOvertaken():
 		derived[DerivedRestore] = api.List(r.ID, s.Key.String())
-	case s.isConverting():
+	case s.IsConverting():
 		derived[DerivedRestore] = api.List(conversion, s.Key.String())
 	}
 }
@@ -155,7 +155,7 @@ func Halts(reads api.Fields) (id, message string) {
 		return "", ""
 	}
 	if parts[0] == conversion {
-		return conversion, fmt.Sprintf("no container runs while sync is turned on or off for %s; see `peer why %[1]s`", parts[1])
+		return conversion, fmt.Sprintf("no container runs while %s is converted; see `peer why %[1]s`", parts[1])
 	}
 	return parts[0], fmt.Sprintf("no container runs until the data of %s is restored; see `peer why %[1]s`", parts[1])
 }

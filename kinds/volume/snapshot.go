@@ -36,6 +36,17 @@ func ParseSnapshot(value string) (Snapshot, bool) {
 	return Snapshot{Request{Machine: parts[0], From: parts[1]}, time.UnixMilli(ms)}, err == nil
 }
 
+// defaultHistory is how far back the timed snapshots go.
+const defaultHistory = 7 * 24 * time.Hour
+
+// History returns how far back the timed snapshots of a volume with these fields go. With 0, it has none.
+func History(f api.Fields) time.Duration {
+	if spec := fields.VolumeSpec(f); spec.HasHistory() {
+		return spec.History()
+	}
+	return defaultHistory
+}
+
 // SnapshotPolicy says when a volume gets snapshots, and which ones are kept.
 type SnapshotPolicy struct {
 	// Always means that updates take one without being asked.

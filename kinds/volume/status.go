@@ -47,7 +47,7 @@ type claimsStatus struct {
 type holdStatus struct {
 	claimsStatus
 	Generation codec.Optional[int64] `path:"status.generation"`
-	// Converting is true while the pods have to stop, so that sync can be turned on or off.
+	// Converting is true while the pods have to stop, so that sync can be turned on or off, or a directory be replaced.
 	Converting bool `path:"status.loops.volume.converting"`
 }
 

@@ -59,14 +59,19 @@ var table = api.Table{
 }
 
 // Fields returns the fields that describe a volume, below a path.
-func Fields(at string) []api.Field {
+func Fields(at string) []api.Field { return slices.Concat(placeFields(at), pastFields(at)) }
+
+// placeFields returns the fields for the space of a volume and its copies.
+func placeFields(at string) []api.Field {
 	return []api.Field{
 		{Path: at + ".size", Type: api.TypeBytes,
 			Doc: "How much the volume can hold. The space is reserved on the machine's disk, with an eighth and 320Mi more for " +
 				"snapshots and the file system. Adding or removing a size takes effect at the next move, and only then does a smaller " +
-				"one free space. The first machine is chosen without regard to it."},
+				"one free space. The first machine is chosen without regard to it. While the volume has timed snapshots, a quick " +
+				"writer can also fill that extra space."},
 		{Path: at + ".type", Type: api.TypeString, Enum: []string{"directory"},
-			Doc: "Declares a volume that has no other field. Without a size, a volume is a plain directory on the machine's disk."},
+			Doc: "Declares a volume that has no other field. Without a size, a volume is a directory on the machine's disk, or on ext4 in " +
+				"its pool. That takes xfsprogs and loop devices. The pool refuses writes once the disk has less than 5 % or 1Gi free."},
 		{Path: at + ".copies", Type: api.TypeInt, Computed: "0",
 			Doc: "How many other machines keep a recent copy; at most 3. A machine that is silent for 5m is replaced. The other copies " +
 				"get no update during the first round to a new one."},
@@ -82,8 +87,11 @@ func Fields(at string) []api.Field {
 				"the copy has to catch up. A drain moves the copy if another machine fits, and waits until that has all blocks. " +
 				"If no machine takes it, the drained one keeps the copy. " +
 				"A disk that hangs causes a failover only if the peer's own data is on it. A machine keeps at most 256 such volumes and copies."},
-		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
-			Doc: "The time between two updates of the copies. Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
+		{Path: at + ".every", Type: api.TypeDuration, Computed: "15s to 5m",
+			Doc: "The time between two updates of the copies. By default it is 15s while the volume changes, and longer if an update takes " +
+				"over 5s or pauses the pods for over 0.5s. It is 5m for a volume that can have no history. Where this reference " +
+				"calculates with every, the default counts as 5m. " +
+				"Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
 				"An orderly shutdown sends a last one, and so does a machine with a full disk before a failover. It has no effect with sync."},
 		{Path: at + ".onLoss", Type: api.TypeString, Enum: []string{"wait", lossFailover}, Computed: "that of the pod, or wait",
 			Doc: "What happens when the machine is silent. With failover, the volume continues from a copy, without the writes since. " +
@@ -96,9 +104,23 @@ func Fields(at string) []api.Field {
 				"the lease, like that of a pod. If only the peer is dead " +
 				"and the machine's kernel answers, a failover that would lose writes waits up to 5m more. The manager that decides " +
 				"can't ask a kernel behind the NAT of another place, and does not wait then."},
+	}
+}
+
+// pastFields returns the fields for the earlier states of a volume.
+func pastFields(at string) []api.Field {
+	return []api.Field{
+		{Path: at + ".history", Type: api.TypeDuration, Computed: "168h", Since: level.History,
+			Doc: "How far back the volume can go; 0s turns that off, and removes its timed snapshots. A volume that changes gets one each " +
+				"minute, in one pause with the others of its project on that machine. After an hour, one an hour is left, and after a " +
+				"day, one a day. Files that a program has erased stay in them. They take at most a quarter of the disk's free space, " +
+				"or the unused part of a size, and the oldest go before a write would fail. A volume gets fewer if one takes more than " +
+				"4% of the time between two, or pauses its pods for over 1s. They stay behind when the volume moves. " +
+				"A volume with sync gets none."},
 		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",
-			Doc: "Whether copies and backups show a single instant, as databases need it. The pods are paused while a snapshot is " +
-				"made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data. With a size, a " +
+			Doc: "Whether timed snapshots, copies and backups show a single instant, as databases need it. The pods are paused while a " +
+				"snapshot is made, for at most 10s. Unless the volume has a size, or is in a pool or on XFS or btrfs, a snapshot takes " +
+				"as much space as the data. With a size, a " +
 				"copy or backup fails and is retried if the pods meanwhile overwrite half of the extra space. If that recurs, raise " +
 				"the size."},
 		{Path: at + ".snapshots.always", Type: api.TypeBool, Computed: "false",
@@ -215,6 +237,7 @@ func Check(f api.Fields, at string, add api.Report) {
 	add.IntRange(f, at+".copies", 0, 3)
 	add.DurationRange(f, at+".every", time.Second, 24*time.Hour)
 	add.DurationRange(f, at+".grace", time.Second, 24*time.Hour)
+	add.DurationRange(f, at+".history", 0, 366*24*time.Hour)
 	add.IntRange(f, at+".snapshots.keep", 1, 100)
 	add.DurationRange(f, at+".snapshots.maxAge", time.Hour, 366*24*time.Hour)
 	if f.Int(at+".copies") == 0 && f.String(at+".onLoss") == lossFailover {

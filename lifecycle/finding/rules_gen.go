@@ -27,6 +27,7 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"ValueSuspect", "A variable from a config or secret is empty, or is one line that ends in a newline. Only `why` shows that, for 3 at " + "most."}},
 	{"Volume", Doc{"CopyStale", "The last complete update of a copy began more than twice spec.every and 30 seconds ago. An update without changes counts. " + "A first or replacement copy may take an hour, and a second for each MiB."}},
 	{"Volume", Doc{"DataSetAside", "A restore, a rollback or a failover has set earlier data of the volume aside. It stays until a person discards it."}},
+	{"Volume", Doc{"HistoryLimited", "The volume gets no timed snapshots, or fewer than one a minute, although spec.history asks for them."}},
 	{"Machine", Doc{"TokenEnding", "A token that was used in the last 35 days ends within a quarter of its life, at most 7 days, or has ended that recently. " + "It is a notice if the token was made for a day or less."}},
 	{"Pod", Doc{"CPUBound", "A pod of a machine's busiest workload takes two thirds of a core or more. Only `why` shows that."}},
 	{"Machine", Doc{"LinkCarried", "The machine and another can't dial each other, so a third one carries their connections. " + "Both try the direct way every 20 seconds. A connection has one carrier at most. A machine carries up to 2,048, and a pair " + "needs about three."}},

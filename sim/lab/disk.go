@@ -66,7 +66,7 @@ func (l *Lab) mountDisk(ctx context.Context, n int) error {
 	if err := awaitRelease(ctx, l.image(n)); err != nil {
 		return err
 	}
-	return run(ctx, "mount", "-t", "xfs", "-o", "loop", l.image(n), l.dataDir(n))
+	return run(ctx, "mount", "-o", "loop", l.image(n), l.dataDir(n))
 }
 
 // format creates an image with an empty file system, unless it exists.

@@ -16,7 +16,7 @@ import (
 // goBench returns a function that runs Go benchmarks of some packages, and returns a row per figure.
 func goBench(packages, pattern, lasting string) func(context.Context) ([]report.Row, error) {
 	return func(ctx context.Context) ([]report.Row, error) {
-		args := []string{"test", "-tags", "system", "-run", "^$", "-bench", pattern, "-benchtime", lasting, "-timeout", "60m"}
+		args := []string{"test", "-tags", "system", "-run", "^$", "-bench", pattern, "-benchtime", lasting, "-timeout", "90m"}
 		args = append(args, strings.Fields(packages)...)
 		cmd := exec.CommandContext(ctx, "go", args...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")

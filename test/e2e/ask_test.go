@@ -105,7 +105,7 @@ func (c *cluster) apply(t testing.TB, n int, author, spec string) answer {
 }
 
 // says checks that a text contains all parts, in this order.
-func says(t *testing.T, text string, parts ...string) {
+func says(t testing.TB, text string, parts ...string) {
 	t.Helper()
 	rest := text
 	for _, p := range parts {

@@ -39,35 +39,39 @@ spec: {containers: {app: {image: "localhost/files:1", ports: {http: 8080}, mount
 
 // BenchmarkFork compares the time until the site of a fork serves its data of 1 GB with that of a plain, durable copy.
 func BenchmarkFork(b *testing.B) {
-	dir := benchDir(b)
-	program, archive, data := dir+"/server", dir+"/server.tar", dir+"/files"
-	check(b, testimage.Compile(b.Context(), "../..", "./test/e2e/testdata/files", program))
-	image, err := testimage.Image(testimage.Options{Binary: program})
-	check(b, err)
-	check(b, tarball.WriteToFile(archive, name.MustParseReference("localhost/files:1"), image))
-	files := randomFiles(b, data)
-
 	for _, volume := range []struct{ name, spec string }{{"unsized", ""}, {"sized", "size: 2Gi"}} {
 		b.Run(volume.name, func(b *testing.B) {
-			c, _ := newLab(b, built.peer, 1)
-			c.boot(b)
-			c.must(b, 1, "image", "load", "-f", archive)
-			c.apply(b, 1, "alice", fmt.Sprintf(fileShop, volume.spec))
-			c.patiently(b, "wait", "deployment/shop/web")
-			c.patiently(b, "cp", data, "shop/web:/data")
-
-			baseline := seconds(func() {
-				check(b, exec.Command("cp", "-a", data, filepath.Join(dir, volume.name)).Run())
-				unix.Sync()
-			})
-			forked := c.timeFork(b, data, files)
-
+			forked, baseline := forkBesideCopy(b, volume.spec, 1)
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(forked, "s")
 			b.ReportMetric(baseline, "baseline-s")
 			b.ReportMetric(forked-baseline, "added-s(target:10)")
 		})
 	}
+}
+
+// forkBesideCopy returns the seconds until a fork serves the files of a volume with a spec, and those of a plain, durable copy.
+func forkBesideCopy(b *testing.B, spec string, gigabytes int) (forked, baseline float64) {
+	dir := benchDir(b)
+	program, archive, data := dir+"/server", dir+"/server.tar", dir+"/files"
+	check(b, testimage.Compile(b.Context(), "../..", "./test/e2e/testdata/files", program))
+	image, err := testimage.Image(testimage.Options{Binary: program})
+	check(b, err)
+	check(b, tarball.WriteToFile(archive, name.MustParseReference("localhost/files:1"), image))
+	files := randomFiles(b, data, gigabytes)
+
+	c, _ := newLab(b, built.peer, 1)
+	c.boot(b)
+	c.must(b, 1, "image", "load", "-f", archive)
+	c.apply(b, 1, "alice", fmt.Sprintf(fileShop, spec))
+	c.patiently(b, "wait", "deployment/shop/web")
+	c.patiently(b, "cp", data, "shop/web:/data")
+
+	baseline = seconds(func() {
+		check(b, exec.Command("cp", "-a", data, dir+"/copy").Run())
+		unix.Sync()
+	})
+	return c.timeFork(b, data, files), baseline
 }
 
 // benchDir returns a temporary directory on the disk of the labs.
@@ -78,11 +82,11 @@ func benchDir(b *testing.B) string {
 	return dir
 }
 
-// randomFiles writes 1 GB in files of four sizes, and returns their relative paths. The last one is small.
-func randomFiles(b *testing.B, dir string) (paths []string) {
+// randomFiles writes some gigabytes in files of four sizes, and returns their relative paths. The last one is small.
+func randomFiles(b *testing.B, dir string, gigabytes int) (paths []string) {
 	for _, class := range []struct{ count, size int }{{4, 100e6}, {100, 5e6}, {300, 280e3}, {4000, 4e3}} {
 		content := make([]byte, class.size)
-		for i := range class.count {
+		for i := range class.count * gigabytes {
 			path := fmt.Sprintf("%d/%d", i%50, len(paths))
 			_, _ = rand.Read(content) // it never fails
 			check(b, os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
@@ -124,5 +128,6 @@ func (c *cluster) timeFork(b *testing.B, dir string, files []string) float64 {
 	for _, path := range files {
 		check(b, fetch(path))
 	}
+	secrets.Clear() // searching gigabytes for the password would take minutes
 	return took
 }

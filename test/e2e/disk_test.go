@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,13 +19,31 @@ import (
 )
 
 // withDisks starts a lab of three machines that have disks of their own, and returns it with its directory.
-func withDisks(t *testing.T, size int64) (c *cluster, dir string) {
+func withDisks(t testing.TB, size int64) (c *cluster, dir string) {
 	t.Helper()
+	c, dir = labWithDisks(t, size)
+	c.boot(t)
+	return c, dir
+}
+
+// withExt4 is like withDisks, with the file system of rented machines.
+func withExt4(t testing.TB, size int64) (c *cluster, dir string) {
+	t.Helper()
+	c, dir = labWithDisks(t, size)
+	for n := 1; n <= 3; n++ {
+		image := fmt.Sprintf("%s/%d/disk", dir, n)
+		check(t, os.MkdirAll(filepath.Dir(image), 0o755))
+		check(t, exec.Command("mkfs.ext4", "-q", "-m", "0", "-b", "4096", image, fmt.Sprint(size>>20, "M")).Run())
+	}
+	c.boot(t)
+	return c, dir
+}
+
+func labWithDisks(t testing.TB, size int64) (c *cluster, dir string) {
 	c, dir = newLab(t, built.peer, 3)
 	l, err := lab.Open(lab.Config{Name: labName, Nodes: 3, Program: built.peer, Disk: size})
 	check(t, err)
 	*c.lab = *l
-	c.boot(t)
 	return c, dir
 }
 
@@ -106,10 +125,10 @@ func (c *cluster) slowDown(t *testing.T, n int) {
 }
 
 // awaitCopy waits for a copy that has all rows up to now.
-func (c *cluster) awaitCopy(t *testing.T, volume string) {
+func (c *cluster) awaitCopy(t testing.TB, volume string) {
 	t.Helper()
 	since := time.Now().UnixMilli()
-	until(t, "there is a newer copy", func() bool {
+	untilWithin(t, 3*time.Minute, "there is a newer copy", func() bool {
 		got, _ := c.lab.Client(1).Volumes(t.Context(), &apiv1.VolumesRequest{})
 		return slices.ContainsFunc(got.GetData(), func(d *apiv1.VolumeData) bool {
 			return d.GetKey().GetName() == volume && d.GetRole() == "copy" && d.GetTimeMs() > since

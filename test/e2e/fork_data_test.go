@@ -68,7 +68,7 @@ func (p *production) awaitMore(t *testing.T) int64 {
 	return p.acked.Load()
 }
 
-func (c *cluster) databaseOf(t *testing.T, project string) string {
+func (c *cluster) databaseOf(t testing.TB, project string) string {
 	return net.JoinHostPort(c.awaitReady(t, 1, "deployment/"+project+"/pg").status("address"), postgres.port)
 }
 
@@ -90,7 +90,7 @@ func (c *cluster) sql(address, request string) (string, error) {
 }
 
 // dataOf returns the data of a project on all machines, by role.
-func (c *cluster) dataOf(t *testing.T, project string) map[string][]*apiv1.VolumeData {
+func (c *cluster) dataOf(t testing.TB, project string) map[string][]*apiv1.VolumeData {
 	got, err := c.lab.Client(1).Volumes(t.Context(), &apiv1.VolumesRequest{})
 	check(t, err)
 	byRole := map[string][]*apiv1.VolumeData{}
@@ -102,7 +102,7 @@ func (c *cluster) dataOf(t *testing.T, project string) map[string][]*apiv1.Volum
 	return byRole
 }
 
-func (c *cluster) dirOf(t *testing.T, project, volume string) string {
+func (c *cluster) dirOf(t testing.TB, project, volume string) string {
 	for _, d := range c.dataOf(t, project)["home"] {
 		if d.GetKey().GetName() == volume {
 			return d.GetDir()
@@ -176,7 +176,7 @@ func TestAForkHasTheDataOfProduction(t *testing.T) {
 	backedUp := p.awaitMore(t)
 	c.must(t, 1, "volume", "backup", "shop/pg-0-data")
 	c.must(t, 1, "volume", "backup", "shop/uploads")
-	refuses(t, c.ask(t, 1, "", "fork", "shop", "drill", "--from-backup", "--at", "2020-01-01"), "its first backup is of")
+	refuses(t, c.ask(t, 1, "", "fork", "shop", "drill", "--from-backup", "--at", "2020-01-01"), "has no state from before", "only from")
 
 	exists := func(name string) bool { return c.ask(t, 1, "", "get", "namespace/"+name).code == 0 }
 	for name, flags := range map[string][]string{"again": nil, "drill": {"--from-backup"}} {

@@ -77,7 +77,7 @@ func TestContainersOfAPodShareItsAddress(t *testing.T) {
 		refuses(t, c.ask(t, 2, "", strings.Fields(line)...), "machine/m1 is not a pod, and only pods")
 	}
 	refuses(t, c.ask(t, 2, "", "rollback", "pair", "--to", "9"), "there is no revision 9; the latest is 1; `peer history pod/pair` lists the revisions")
-	refuses(t, c.ask(t, 2, "", "get", "pair", "--at", "yesterday"), `"yesterday" is not a revision`)
+	refuses(t, c.ask(t, 2, "", "get", "pair", "--at", "lately"), `"lately" is not a revision`)
 	refuses(t, c.ask(t, 2, "", "logs", "pair", "-c", "nobody"), "no container", "nobody")
 }
 

@@ -10,6 +10,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/feature/volumes/extents"
 	"starling.dev/starling/test/compat"
 )
 
@@ -109,6 +110,20 @@ func (c *cluster) deployProjectsWithDataAgain(t *testing.T) {
 	for _, place := range c.notedPlaces(t) {
 		c.checkFiles(t, map[string]string{place + "/note": "kept"})
 	}
+}
+
+// convertData converts the volumes of applyProjectsWithData, and checks that they can have a history, and have their notes.
+func (c *cluster) convertData(t *testing.T) {
+	t.Helper()
+	for volume := range c.placesOfData(t) {
+		c.must(t, 1, "volume", "convert", volume)
+	}
+	for volume, dir := range c.placesOfData(t) {
+		if !extents.Comparable(dir) {
+			t.Errorf("the files of %s in %s can't share blocks", volume, dir)
+		}
+	}
+	c.deployProjectsWithDataAgain(t)
 }
 
 // placesOfData returns the directory of each volume's home. Each machine of a lab has its own.

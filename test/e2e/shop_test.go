@@ -250,8 +250,8 @@ func shopImages(t *testing.T) string {
 	}
 	bin, images := filepath.Dir(found[0]), map[name.Reference]v1.Image{}
 	for _, i := range []struct{ ref, entrypoint, files string }{
-		{"postgres:17", "testdata/postgres.sh", "/bin/{sh,chown,setpriv,sleep,sync,tr} $0/bin/{initdb,postgres,pg_isready,psql} " +
-			"$0/lib/{plpgsql,dict_snowball}.so ${0/lib/share}/{*.*,timezonesets,tsearch_data/*.stop,extension/plpgsql*} " +
+		{"postgres:17", "testdata/postgres.sh", "/bin/{sh,chown,setpriv,sleep,sync,tr,sqlite3} $0/bin/{initdb,postgres,pg_isready,psql} " +
+			"$0/lib/{plpgsql,dict_snowball,amcheck}.so ${0/lib/share}/{*.*,timezonesets,tsearch_data/*.stop,extension/{plpgsql,amcheck}*} " +
 			"/usr/share/zoneinfo/UTC"},
 		{"registry.example.com/shop:1", program, "$0/bin/psql"},
 		{"registry.example.com/node-exporter:1", program, ""},

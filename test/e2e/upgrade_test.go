@@ -47,7 +47,7 @@ func writeFile(t *testing.T, path string, content []byte) string {
 	return path
 }
 
-func readFile(t *testing.T, path string) []byte {
+func readFile(t testing.TB, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -161,6 +161,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 			t.Errorf("the data of %s was in %s, and is in %s", volume, was, is)
 		}
 	}
+	c.convertData(t)
 }
 
 // In a cluster that is two releases behind, today's program neither passes its probation nor runs on a new machine. Both name the step.

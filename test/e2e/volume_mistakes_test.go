@@ -27,7 +27,7 @@ func TestMistakesWithVolumes(t *testing.T) {
 	says(t, plan(strings.ReplaceAll(keeper("db", "size: 30Mi"), "data:", "files:")), "files does not get the data of data")
 	says(t, plan("{kind: Secret, name: backup, spec: {values: {password: another}}}"), "backup password of volume/db-data")
 	says(t, c.apply(t, 1, "alice", keeper("db", "size: 1Mi"+backup)).String(), "can't write with a size of 1Mi")
-	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data", "--as=old", "--at=2100-01-01T00:00"), "does not fit into 1Mi")
+	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data", "--as=old", "--at=0s"), "does not fit into 1Mi")
 	c.awaitGone(t, 1, "volume/old")
 
 	c.moveTo(t, "db-data", "m2")
@@ -52,6 +52,8 @@ func TestMistakesWithVolumes(t *testing.T) {
 	if _, err := os.Stat(first.GetDir() + "/rows"); err != nil {
 		t.Error(err)
 	}
+
+	refuses(t, c.ask(t, 1, "", "machine", "remove", "m2"), "volume/db-data will be cut off from m2/"+first.GetName(), "add --yes")
 
 	c.must(t, 1, "machine", "resume", "m2")
 	c.moveTo(t, "db-data", "m2")

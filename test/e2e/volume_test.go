@@ -24,7 +24,7 @@ func keeper(name, volume string) string {
 }
 
 // data waits for data of a volume in a role.
-func (c *cluster) data(t *testing.T, n int, volume, role string) (found *apiv1.VolumeData) {
+func (c *cluster) data(t testing.TB, n int, volume, role string) (found *apiv1.VolumeData) {
 	t.Helper()
 	until(t, volume+" has data with the role "+role, func() bool {
 		got, _ := c.lab.Client(n).Volumes(t.Context(), &apiv1.VolumesRequest{})
@@ -234,7 +234,7 @@ func TestVolumeBackup(t *testing.T) {
 	saved := pg.acked.Load()
 	says(t, c.must(t, 2, "volume", "backup", "pg-0-data"), "saved as")
 	says(t, c.must(t, 3, "volume", "verify", "pg-0-data"), "intact")
-	refuses(t, c.ask(t, 3, "", "volume", "restore", "pg-0-data", "--at=2001-01-01"), "no such backup")
+	refuses(t, c.ask(t, 3, "", "volume", "restore", "pg-0-data", "--at=2001-01-01"), "has no state from before")
 	c.must(t, 3, "volume", "restore", "pg-0-data", "--as=before")
 	defer c.must(t, 1, "delete", "volume/before", "--yes", "--now")
 	readFile(t, c.data(t, 1, "before", "home").GetDir()+"/pg/PG_VERSION")

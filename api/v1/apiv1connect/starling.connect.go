@@ -165,6 +165,8 @@ const (
 	StarlingDiscardDataProcedure = "/starling.v1.Starling/DiscardData"
 	// StarlingDuplicateDataProcedure is the fully-qualified name of the Starling's DuplicateData RPC.
 	StarlingDuplicateDataProcedure = "/starling.v1.Starling/DuplicateData"
+	// StarlingConvertVolumeProcedure is the fully-qualified name of the Starling's ConvertVolume RPC.
+	StarlingConvertVolumeProcedure = "/starling.v1.Starling/ConvertVolume"
 	// StarlingTakeSnapshotProcedure is the fully-qualified name of the Starling's TakeSnapshot RPC.
 	StarlingTakeSnapshotProcedure = "/starling.v1.Starling/TakeSnapshot"
 	// StarlingForkProcedure is the fully-qualified name of the Starling's Fork RPC.
@@ -299,6 +301,8 @@ type StarlingClient interface {
 	DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error)
 	// DuplicateData copies data that no pod writes to, and sets the copy aside for another volume of the namespace.
 	DuplicateData(context.Context, *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error)
+	// ConvertVolume moves a volume from a plain directory into its machine's pool. If the call ends early, the volume stays as it was.
+	ConvertVolume(context.Context, *v1.ConvertVolumeRequest) (*v1.ConvertVolumeResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
@@ -696,6 +700,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("DuplicateData")),
 			connect.WithClientOptions(opts...),
 		),
+		convertVolume: connect.NewClient[v1.ConvertVolumeRequest, v1.ConvertVolumeResponse](
+			httpClient,
+			baseURL+StarlingConvertVolumeProcedure,
+			connect.WithSchema(starlingMethods.ByName("ConvertVolume")),
+			connect.WithClientOptions(opts...),
+		),
 		takeSnapshot: connect.NewClient[v1.TakeSnapshotRequest, v1.VolumeSnapshot](
 			httpClient,
 			baseURL+StarlingTakeSnapshotProcedure,
@@ -782,6 +792,7 @@ type starlingClient struct {
 	backups          *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
 	discardData      *connect.Client[v1.DiscardDataRequest, v1.DiscardDataResponse]
 	duplicateData    *connect.Client[v1.DuplicateDataRequest, v1.DuplicateDataResponse]
+	convertVolume    *connect.Client[v1.ConvertVolumeRequest, v1.ConvertVolumeResponse]
 	takeSnapshot     *connect.Client[v1.TakeSnapshotRequest, v1.VolumeSnapshot]
 	fork             *connect.Client[v1.ForkRequest, v1.ForkResponse]
 	debug            *connect.Client[v1.DebugRequest, v1.DebugResponse]
@@ -1286,6 +1297,15 @@ func (c *starlingClient) DuplicateData(ctx context.Context, req *v1.DuplicateDat
 	return nil, err
 }
 
+// ConvertVolume calls starling.v1.Starling.ConvertVolume.
+func (c *starlingClient) ConvertVolume(ctx context.Context, req *v1.ConvertVolumeRequest) (*v1.ConvertVolumeResponse, error) {
+	response, err := c.convertVolume.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // TakeSnapshot calls starling.v1.Starling.TakeSnapshot.
 func (c *starlingClient) TakeSnapshot(ctx context.Context, req *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {
 	response, err := c.takeSnapshot.CallUnary(ctx, connect.NewRequest(req))
@@ -1439,6 +1459,8 @@ type StarlingHandler interface {
 	DiscardData(context.Context, *v1.DiscardDataRequest) (*v1.DiscardDataResponse, error)
 	// DuplicateData copies data that no pod writes to, and sets the copy aside for another volume of the namespace.
 	DuplicateData(context.Context, *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error)
+	// ConvertVolume moves a volume from a plain directory into its machine's pool. If the call ends early, the volume stays as it was.
+	ConvertVolume(context.Context, *v1.ConvertVolumeRequest) (*v1.ConvertVolumeResponse, error)
 	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
 	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Fork makes a fenced copy of a project, or changes one. If the call ends before its answer, the fork is whole or absent.
@@ -1832,6 +1854,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("DuplicateData")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingConvertVolumeHandler := connect.NewUnaryHandlerSimple(
+		StarlingConvertVolumeProcedure,
+		svc.ConvertVolume,
+		connect.WithSchema(starlingMethods.ByName("ConvertVolume")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingTakeSnapshotHandler := connect.NewUnaryHandlerSimple(
 		StarlingTakeSnapshotProcedure,
 		svc.TakeSnapshot,
@@ -1978,6 +2006,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingDiscardDataHandler.ServeHTTP(w, r)
 		case StarlingDuplicateDataProcedure:
 			starlingDuplicateDataHandler.ServeHTTP(w, r)
+		case StarlingConvertVolumeProcedure:
+			starlingConvertVolumeHandler.ServeHTTP(w, r)
 		case StarlingTakeSnapshotProcedure:
 			starlingTakeSnapshotHandler.ServeHTTP(w, r)
 		case StarlingForkProcedure:
@@ -2243,6 +2273,10 @@ func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.DiscardData
 
 func (UnimplementedStarlingHandler) DuplicateData(context.Context, *v1.DuplicateDataRequest) (*v1.DuplicateDataResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DuplicateData is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) ConvertVolume(context.Context, *v1.ConvertVolumeRequest) (*v1.ConvertVolumeResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ConvertVolume is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {

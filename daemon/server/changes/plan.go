@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/daemon/server/present"
 	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/rollback"
+	"starling.dev/starling/feature/projects/snapshots"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/admit"
 	"starling.dev/starling/peer/sources"
@@ -46,9 +47,16 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 		for _, p := range plans {
 			out.Objects = append(out.Objects, present.Plan(c, p))
 		}
-		out.View, wanted = sources.View(c), set.Snapshots.plan(c, plans)
-		w.suggest(auth.CallerOf(ctx), c, plans, wanted, out)
+		out.View, wanted = sources.View(c), w.snapshotsFor(auth.CallerOf(ctx), c, set.Snapshots, plans)
 		return cmp.Or(fault, w.mayMark(auth.CallerOf(ctx), c, who, wanted, edits))
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Snapshots = w.Snapshots.Estimate(ctx, wanted)
+	err = w.Read(ctx, func(c *peer.Core) *api.Error {
+		w.suggest(auth.CallerOf(ctx), c, plans, wanted.WithoutTimed(snapshots.Lacks(out.Snapshots)), out)
+		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -63,6 +71,5 @@ func (w Writer) Plan(ctx context.Context, set Set) (*apiv1.PlanResponse, error) 
 		})
 	})
 	out.Warnings = slices.Concat(notes, confined.Notes, warnings, prepared.Notes, wanted.Warnings)
-	out.Snapshots = w.Snapshots.Estimate(ctx, wanted)
 	return out, nil
 }

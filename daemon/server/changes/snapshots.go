@@ -23,7 +23,7 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 	needed := set.Snapshots == AllSnapshots
 	if set.Snapshots == DefaultSnapshots && slices.ContainsFunc(set.Edits, func(e peer.Edit) bool { return rollback.IsWorkload(e.Key) }) {
 		err = w.Read(ctx, func(c *peer.Core) *api.Error {
-			needed = rollback.AnyAlways(c)
+			needed = rollback.AnyAlways(c) || rollback.MayGetTimed(c, set.Edits)
 			return nil
 		})
 	}
@@ -43,7 +43,7 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 	caller := auth.CallerOf(ctx)
 	err = w.Read(ctx, func(c *peer.Core) *api.Error {
 		plans, fault := c.Plan(author, prepared.Edits)
-		p = set.Snapshots.plan(c, plans)
+		p = w.snapshotsFor(caller, c, set.Snapshots, plans)
 		if fault != nil || len(p.Takes) == 0 {
 			return fault
 		}
@@ -53,12 +53,15 @@ func (w Writer) chooseSnapshots(ctx context.Context, set Set) (p rollback.Plan, 
 	return p, err
 }
 
-// plan returns the selected snapshots for a change set with these plans.
-func (s Snapshots) plan(c *peer.Core, plans []peer.ObjectPlan) rollback.Plan {
+// snapshotsFor returns the selected snapshots for a change set with these plans, without the timed ones that the caller may not record.
+func (w Writer) snapshotsFor(caller auth.Caller, c *peer.Core, s Snapshots, plans []peer.ObjectPlan) rollback.Plan {
 	if s == NoSnapshots {
 		return rollback.Plan{}
 	}
-	return snapshots.Plan(c, plans, s == AllSnapshots)
+	return snapshots.Plan(c, plans, s == AllSnapshots).WithoutTimed(func(key api.Key) bool {
+		marks := rollback.Plan{Takes: []rollback.Take{{Volume: key}}}.Marks()
+		return w.Privileges.MayWrite(caller, c, marks) != nil
+	})
 }
 
 // mayMark fails unless the caller may record the snapshots of a plan beside some edits, and all peers understand that.
@@ -88,9 +91,9 @@ func (w Writer) suggest(caller auth.Caller, c *peer.Core, plans []peer.ObjectPla
 	for i, p := range plans {
 		var names []string
 		var wanted rollback.Plan
-		for _, key := range taken.AtRisk(c, p) {
-			names = append(names, key.String())
-			wanted.Takes = append(wanted.Takes, rollback.Take{Volume: key})
+		for _, v := range taken.AtRisk(c, p) {
+			names = append(names, v.Key.String())
+			wanted.Takes = append(wanted.Takes, rollback.Take{Volume: v.Key})
 		}
 		if len(names) > 0 && w.Privileges.MayWrite(caller, c, wanted.Marks()) == nil {
 			hint := fmt.Sprintf("the new image may change the data in %s; with --snapshot, `peer rollback --with-data` can undo that",

@@ -14,7 +14,8 @@ import (
 	"starling.dev/starling/peer/identity"
 )
 
-// Deadlines looks at the copies that this machine sends, at the data that it has set aside, and at the tokens that log in here.
+// Deadlines looks at the copies that this machine sends, at the histories and the data that it has set aside, and at the tokens that
+// log in here.
 type Deadlines struct {
 	Core    *peer.Driver
 	Volumes *volumes.Store
@@ -36,6 +37,7 @@ func (d *Deadlines) check() observe.Check {
 		return slices.Concat(
 			deadlines.CopyRules.Judge(copies...),
 			deadlines.AsideRules.Judge(d.aside(ctx, self)...),
+			deadlines.HistoryRules.Judge(d.histories(ctx)...),
 			deadlines.TokenRules.Judge(d.tokens(users, now)...),
 		), nil
 	})
@@ -47,6 +49,21 @@ func (d *Deadlines) aside(ctx context.Context, self string) (list []deadlines.As
 		list = append(list, deadlines.Aside{
 			Volume: i.Key, Name: self + "/" + i.Name, Version: i.Claim.Version(i.Volume), Bytes: i.Used, Current: i.Time,
 		})
+	}
+	return list
+}
+
+// histories returns the state of the histories of this machine's volumes.
+func (d *Deadlines) histories(ctx context.Context) (list []deadlines.History) {
+	for key, s := range volumes.HistoryStates(ctx, d.Volumes) {
+		h := deadlines.History{Volume: key, IsPlain: s.IsPlain, Rest: s.Rest, Work: s.Work, Pause: s.Pause}
+		if s.Obstacle != nil {
+			h.Obstacle = s.Obstacle.Error()
+		}
+		if s.Failure != nil {
+			h.Failure = s.Failure.Error()
+		}
+		list = append(list, h)
 	}
 	return list
 }

@@ -13,22 +13,27 @@ import (
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
 
 // chooseData drafts the copies of the source's volumes. An existing fork gets them only in a refresh, and for the volumes that it has.
-func (d *draft) chooseData(c *peer.Core, req *apiv1.ForkRequest) *api.Error {
+func (d *draft) chooseData(c *peer.Core, req *apiv1.ForkRequest, source project) *api.Error {
 	keepsData, fromBackup := d.existed && !req.GetRefresh(), req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS
-	if keepsData && fromBackup { // a drill must not pass without a restore
+	if keepsData && (fromBackup || req.GetBeforeMs() != 0) { // a drill must not pass without a restore
 		return api.Errorf(api.AlreadyExists, "%s exists, and has its data; nothing was changed. Add --refresh to replace that", d.settings.Name)
+	}
+	if behind := level.Behind(c.Cluster(nil), level.History); behind != "" && req.GetBeforeMs() != 0 && !fromBackup {
+		return api.Errorf(api.Invalid, "the peer of %s knows no history of volumes; upgrade it, or add --from-backup", behind)
 	}
 	if keepsData || req.GetData() == apiv1.ForkData_FORK_DATA_EMPTY {
 		return nil
 	}
 
-	for _, v := range volumesIn(c, d.settings.Source) {
+	d.earlier = map[api.Key]earlierState{}
+	for _, v := range source.volumes(c) {
 		take := rollback.Take{Volume: v.Key, Machine: v.Home()}
 		switch {
 		case d.existed && confine.Written(c, d.own(v.Key)) == nil:
@@ -36,6 +41,8 @@ func (d *draft) chooseData(c *peer.Core, req *apiv1.ForkRequest) *api.Error {
 		case fromBackup && !v.Fields.Has("spec.backup.to"):
 			d.notes = append(d.notes, fmt.Sprintf("%s has no backups, so %s is empty", v.Key, d.own(v.Key)))
 			continue
+		case req.GetBeforeMs() != 0:
+			d.earlier[v.Key] = earlierStateOf(c, v, source)
 		case fromBackup && !c.Cluster(nil).Member(take.Machine).Alive:
 			take.Machine = cmp.Or(machineFor(c, d.settings.Source), take.Machine)
 		case fromBackup:
@@ -71,6 +78,21 @@ func machineFor(c *peer.Core, namespace string) string {
 		}
 	}
 	return ""
+}
+
+// volumes returns the project's volumes as they are now. One that was deleted has only its key.
+func (p project) volumes(c *peer.Core) (list []volume.State) {
+	for _, key := range p.keys() {
+		if !volume.Is(key) {
+			continue
+		}
+		v := volume.State{Volume: host.Volume{Key: key}}
+		if o, exists := c.Cluster(nil).Object(key); exists && !o.Deleted {
+			v = volume.Of(o)
+		}
+		list = append(list, v)
+	}
+	return list
 }
 
 func volumesIn(c *peer.Core, namespace string) (list []volume.State) {

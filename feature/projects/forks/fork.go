@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/api/rpc"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/past"
 	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/feature/projects/rollback"
@@ -34,6 +35,11 @@ type Forker struct {
 	Vault      *vault.Follower
 	Privileges *auth.Privileges
 	Trail      *auth.Trail
+	// Volumes and Backups list the earlier states of volumes.
+	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
+	Backups func(context.Context, *apiv1.BackupsRequest) (*apiv1.BackupsResponse, error)
+	// Images lists those of all reachable machines.
+	Images func(context.Context, *apiv1.ImagesRequest) (*apiv1.ImagesResponse, error)
 }
 
 // draft is a fork's change set without its data.
@@ -47,6 +53,8 @@ type draft struct {
 	notes  []string
 	// takes lists the source's volumes whose data the fork gets.
 	takes []rollback.Take
+	// earlier has the state that each of them gets, if the request names a time.
+	earlier map[api.Key]earlierState
 }
 
 // Fork makes a fork, or changes it. If a stage fails before the write, the copies are discarded.
@@ -62,7 +70,7 @@ func (f Forker) Fork(ctx context.Context, req *apiv1.ForkRequest) (*apiv1.ForkRe
 	}
 
 	// 2. Check the room on the disks, and the change set, with the fork's quota.
-	copier := f.copier(req)
+	copier := f.copier(req, d.earlier)
 	copies := copier.Estimate(ctx, rollback.Plan{Takes: d.takes})
 	err = f.Read(ctx, func(c *peer.Core) *api.Error {
 		d.chooseJobs(c, req, copies)
@@ -135,8 +143,15 @@ func (f Forker) draft(ctx context.Context, req *apiv1.ForkRequest) (d draft, err
 			d.create(c, source)
 		}
 		d.remark(c, req)
-		return d.chooseData(c, req)
+		d.notes = append(source.gaps, d.notes...)
+		return d.chooseData(c, req, source)
 	})
+	if err == nil && req.GetBeforeMs() != 0 {
+		err = rpc.Error(f.chooseEarlier(ctx, &d, req))
+	}
+	if err == nil && req.GetBeforeMs() != 0 {
+		err = f.noteLostImages(ctx, &d)
+	}
 	return d, err
 }
 
@@ -159,8 +174,8 @@ func checkRequest(req *apiv1.ForkRequest) *api.Error {
 	switch {
 	case req.GetName() == req.GetSource() || req.GetName() == api.DefaultNamespace:
 		return api.Errorf(api.Invalid, "a fork of %s can't be named %s; choose a new name, such as %[1]s-copy", req.GetSource(), req.GetName())
-	case req.GetBeforeMs() != 0 && req.GetData() != apiv1.ForkData_FORK_DATA_BACKUPS:
-		return api.Errorf(api.Invalid, "--at chooses a backup; add --from-backup")
+	case req.GetBeforeMs() != 0 && req.GetData() == apiv1.ForkData_FORK_DATA_EMPTY:
+		return api.Errorf(api.Invalid, "--at chooses data, and --empty takes none")
 	case req.GetLifetimeMs() < 0 || req.GetSleepMs() < 0:
 		return api.Errorf(api.Invalid, "--for and --sleep can't be negative")
 	}
@@ -221,7 +236,7 @@ func detailOf(req *apiv1.ForkRequest) string {
 }
 
 // copier returns a Taker whose snapshots are for the fork.
-func (f Forker) copier(req *apiv1.ForkRequest) snapshots.Taker {
+func (f Forker) copier(req *apiv1.ForkRequest, earlier map[api.Key]earlierState) snapshots.Taker {
 	own, fromBackup := f.Snapshots, req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS
 	copier := snapshots.Taker{Failure: "can't copy %s on %s: %s", Remedy: "Nothing was changed. With --empty, a fork gets no data"}
 	if fromBackup {
@@ -229,8 +244,20 @@ func (f Forker) copier(req *apiv1.ForkRequest) snapshots.Taker {
 	}
 
 	copier.TakeOn = func(ctx context.Context, machine string, take *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error) {
-		take.Fork, take.FromBackup, take.BeforeMs = req.GetName(), fromBackup, req.GetBeforeMs()
-		return own.TakeOn(ctx, machine, take)
+		take.Fork, take.FromBackup = req.GetName(), fromBackup
+		state, isEarlier := earlier[rpc.KeyOf(take.GetKey())]
+		if isEarlier {
+			state.ask(take)
+		}
+		answer, err := own.TakeOn(ctx, machine, take)
+		switch {
+		case err != nil:
+		case take.GetFromBackup():
+			answer.Kind = string(past.Backup)
+		case isEarlier && take.GetTag() == "":
+			answer.Kind, answer.Name, answer.TimeMs = string(state.Kind), state.Name, state.Instant.UnixMilli()
+		}
+		return answer, err
 	}
 	copier.DiscardOn = func(ctx context.Context, d *apiv1.DiscardDataRequest) (*apiv1.DiscardDataResponse, error) {
 		d.Key = rpc.KeyTo(volume.Key(req.GetName(), d.GetKey().GetName()))

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/feature/projects/forks/confine"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/lifecycle"
@@ -19,6 +20,9 @@ import (
 func (d *draft) chooseJobs(c *peer.Core, req *apiv1.ForkRequest, copies []*apiv1.VolumeSnapshot) {
 	isInData := func(name string, spec api.Fields) bool {
 		o, exists := c.Cluster(nil).Object(jobKey(d.settings.Source, name))
+		if req.GetBeforeMs() != 0 && !d.existed && isReplacedSince(c, jobKey(d.settings.Source, name), req.GetBeforeMs()) {
+			return !mountsEmpty(spec, copies) // its result is no longer known, and a second run could change the data to look at
+		}
 		return exists && req.GetData() != apiv1.ForkData_FORK_DATA_EMPTY && hasRunBefore(c, o, copies) && !mountsEmpty(spec, copies)
 	}
 
@@ -43,6 +47,17 @@ func (d *draft) chooseJobs(c *peer.Core, req *apiv1.ForkRequest, copies []*apiv1
 			d.notes = append(d.notes, fmt.Sprintf("%s runs again, on the new data", o.Key))
 		}
 	}
+}
+
+// isReplacedSince reports whether an object has got a revision since a time, or was deleted then. It must have existed before.
+func isReplacedSince(c *peer.Core, key api.Key, ms int64) bool {
+	var revs []crdt.Rev
+	for _, o := range c.Incarnations(key) {
+		revs = append(revs, o.Revs()...)
+	}
+	isEarlier := func(rev crdt.Rev) bool { return crdt.Millis(rev.Stamp) < ms }
+	replaces := func(rev crdt.Rev) bool { return (rev.IsRev || rev.Deletes) && rev.Refused == "" && !isEarlier(rev) }
+	return slices.ContainsFunc(revs, isEarlier) && slices.ContainsFunc(revs, replaces)
 }
 
 func jobKey(namespace, name string) api.Key {

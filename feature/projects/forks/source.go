@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/feature/auth"
 	"starling.dev/starling/feature/projects/forks/confine"
+	"starling.dev/starling/feature/projects/rollback"
 	"starling.dev/starling/kinds/maintenancemode"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/project/fork"
@@ -20,6 +22,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/admit"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/vault"
 )
 
@@ -28,6 +31,8 @@ type project struct {
 	// limits is the spec of its Namespace.
 	limits api.Fields
 	specs  map[api.Key]api.Fields
+	// gaps name the parts of an earlier time that are gone.
+	gaps []string
 }
 
 func (p project) keys() []api.Key { return slices.SortedFunc(maps.Keys(p.specs), api.Key.Compare) }
@@ -35,27 +40,57 @@ func (p project) keys() []api.Key { return slices.SortedFunc(maps.Keys(p.specs),
 // readProject returns the source of a request, with references in place of its secrets' values.
 func readProject(c *peer.Core, req *apiv1.ForkRequest) project {
 	p := project{limits: specOf(confine.Written(c, fork.Key(req.GetSource()))), specs: map[api.Key]api.Fields{}}
-	objects := confine.Objects(c, req.GetSource())
-	for _, o := range objects {
-		if !pod.IsOneOff(o.Fields) && !admit.IsSetting(o.Key) && !maintenancemode.Is(o.Key) {
-			p.specs[o.Key] = specOf(confine.Written(c, o.Key))
-		}
+	if req.GetBeforeMs() != 0 {
+		p.readEarlier(c, req.GetSource(), time.UnixMilli(req.GetBeforeMs()))
+	}
+	if len(p.specs) == 0 {
+		p.readPresent(c, req.GetSource())
 	}
 
 	delete(p.specs, secret.Key(req.GetSource(), fork.LoginSecret))
-	for _, o := range objects {
-		switch spec := p.specs[o.Key]; {
-		case spec == nil:
-		case confine.IsSite(o.Key) && spec.Has("spec.tls.acme.email"): // the fork orders its own certificate
-			delete(p.specs, site.Secret(o.Key, spec))
-		case len(spec.Keys("spec.containers")) > 0:
+	for key, spec := range p.specs { // the order has no effect
+		if confine.IsSite(key) && spec.Has("spec.tls.acme.email") { // the fork orders its own certificate
+			delete(p.specs, site.Secret(key, spec))
+		}
+	}
+	return p
+}
+
+// isCopied reports whether a fork gets an object with some fields.
+func isCopied(key api.Key, f api.Fields) bool {
+	return !f.Has(engine.FieldParent) && !pod.IsOneOff(f) && !admit.IsSetting(key) && !maintenancemode.Is(key)
+}
+
+func (p *project) readPresent(c *peer.Core, namespace string) {
+	for _, o := range confine.Objects(c, namespace) {
+		if !isCopied(o.Key, o.Fields) {
+			continue
+		}
+		spec := specOf(confine.Written(c, o.Key))
+		if len(spec.Keys("spec.containers")) > 0 {
 			pinImages(c, o, spec)
 			if o.Fields.String("lifecycle.target") == api.TargetStopped {
 				spec["lifecycle.target"] = api.Str(api.TargetStopped)
 			}
 		}
+		p.specs[o.Key] = spec
 	}
-	return p
+}
+
+// readEarlier reads the specs from just before a time. It reads none if the project did not exist then.
+func (p *project) readEarlier(c *peer.Core, namespace string, before time.Time) {
+	for _, key := range c.Keys() {
+		if key.Namespace != namespace {
+			continue
+		}
+		spec, existed, gaps := rollback.SpecBefore(c, key, before)
+		if existed && isCopied(key, spec) {
+			p.specs[key], p.gaps = specOf(spec), append(p.gaps, gaps...)
+		}
+	}
+	if len(p.specs) == 0 {
+		p.gaps = []string{"this cluster has no specs of " + namespace + " from that time, so the fork gets the present ones"}
+	}
 }
 
 func specOf(f api.Fields) api.Fields {

@@ -9,7 +9,9 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds/host"
+	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer"
 )
 
@@ -32,14 +34,22 @@ type Take struct {
 	Busy string
 	// Retries is the change set of the first attempt, if this is for a retry.
 	Retries string
+	// Timed means that it is automatic. It goes into the volume's history, and the change set does without it if it fails.
+	Timed bool
 }
 
 // Tag returns the tag of the snapshot, given that of its change set. An estimate has none.
 func (t Take) Tag(ofSet string) string {
-	if ofSet == "" || t.Retries == "" {
-		return ofSet
+	if ofSet == "" {
+		return ""
 	}
-	return ofSet + host.RetryTag
+	if t.Timed {
+		ofSet = record.TimedTag + ofSet
+	}
+	if t.Retries != "" {
+		ofSet += host.RetryTag
+	}
+	return ofSet
 }
 
 // Mark returns the edit that records the snapshot, which has a tag and is current at a time.
@@ -48,13 +58,23 @@ func (t Take) Mark(tag string, at time.Time) peer.Edit {
 	return Mark(t.Volume, volume.Snapshot{Request: data, Time: at})
 }
 
-// NewPlan returns the snapshots for a change set with these plans. Unless asked is set, only snapshots.always counts.
-func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool, neverServed NeverServed) (p Plan) {
-	if !asked && !AnyAlways(c) {
-		return p
+// NewPlan returns the snapshots for a change set with these plans. Unless asked is set, it needs only those of snapshots.always.
+// The other volumes that a new image may change get timed ones.
+func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool, neverServed NeverServed) Plan {
+	p := Plan{Heads: map[api.Key]crdt.ID{}, results: map[api.Key]string{}}
+	for _, plan := range plans {
+		p.results[plan.Outcome.Key] = plan.Outcome.Result
 	}
+	if asked || AnyAlways(c) {
+		p.addNeeded(c, plans, asked, neverServed)
+	}
+	if level.Behind(c.Cluster(nil), level.History) == "" {
+		p.addTimed(c, plans, neverServed)
+	}
+	return p
+}
 
-	p.Heads, p.results = map[api.Key]crdt.ID{}, map[api.Key]string{}
+func (p *Plan) addNeeded(c *peer.Core, plans []peer.ObjectPlan, asked bool, neverServed NeverServed) {
 	var failed string
 	for _, v := range Volumes(c, plans, asked) {
 		take := Take{Volume: v.Key, Machine: v.Home(), Busy: Busy(c, v), Retries: retried(c, plans, v, neverServed)}
@@ -67,7 +87,6 @@ func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool, neverServed Neve
 	}
 	for _, plan := range plans {
 		key := plan.Outcome.Key
-		p.results[key] = plan.Outcome.Result
 		if len(p.Takes) > 0 && IsWorkload(key) {
 			p.Heads[key] = headOf(c, key)
 			if failed == "" {
@@ -84,7 +103,6 @@ func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool, neverServed Neve
 		p.Warnings = []string{"no snapshot is taken, since no changed workload has a volume with data, or depends on one that has; " +
 			"name a program's database in its dependsOn"}
 	}
-	return p
 }
 
 // unfinishedRollout warns if a rollback would return to a revision that a deployment's pods don't run, as after a failed trial.
@@ -141,18 +159,16 @@ func (p Plan) Result(key api.Key, written string) string {
 }
 
 // AtRisk returns the volumes without a snapshot whose data may change because a plan gives a workload a new image.
-func (p Plan) AtRisk(c *peer.Core, of peer.ObjectPlan) (keys []api.Key) {
-	newImage := func(d api.FieldDiff) bool {
-		return api.Match("spec.containers.*.image", d.Path) || api.Match("spec.containers.*.refresh", d.Path)
-	}
+func (p Plan) AtRisk(c *peer.Core, of peer.ObjectPlan) (list []volume.State) {
+	newImage := func(d api.FieldDiff) bool { return choosesImage(d.Path) }
 	if of.Outcome.Result != "changed" || !IsWorkload(of.Outcome.Key) || !slices.ContainsFunc(of.Diff, newImage) {
 		return nil
 	}
 
 	for _, v := range VolumesOf(c, of) {
 		if !p.takes(v.Key) {
-			keys = append(keys, v.Key)
+			list = append(list, v)
 		}
 	}
-	return keys
+	return list
 }

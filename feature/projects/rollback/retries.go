@@ -110,11 +110,12 @@ func firstAttempt(points []Point, i int, wanted func(Point) bool) Point {
 
 func anyPoint(Point) bool { return true }
 
-// CommandWithData returns the command that undoes a change set with its data, and the attempts that it retries, or "" without snapshots.
+// CommandWithData returns the command that undoes a change set with its data, and the attempts that it retries, or "" unless someone
+// has asked for its snapshots. Most failures need no rollback of the data, which would set the newer writes aside.
 func CommandWithData(c *peer.Core, set string) string {
 	points := Points(c)
 	i := slices.IndexFunc(points, func(p Point) bool { return p.Set == set })
-	if i < 0 {
+	if i < 0 || !slices.ContainsFunc(points[i].Snapshots, Snapshot.isRequested) {
 		return ""
 	}
 	return "peer rollback " + firstAttempt(points, i, anyPoint).Set + " --with-data"

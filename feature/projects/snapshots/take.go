@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,11 +35,15 @@ type Taker struct {
 }
 
 // each calls the home of each volume, all at once. It returns the answers in the order of the volumes, with errors as problems.
+// A timed snapshot that fails has none.
 func (t Taker) each(ctx context.Context, p rollback.Plan, tag string) []*apiv1.VolumeSnapshot {
-	return syncs.Map(p.Takes, syncs.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
+	answers := syncs.Map(p.Takes, syncs.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
 		answer := &apiv1.VolumeSnapshot{Problem: v.Busy}
 		if answer.Problem == "" {
-			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: rpc.KeyTo(v.Volume), Tag: v.Tag(tag)})
+			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: rpc.KeyTo(v.Volume), Tag: v.Tag(tag), Timed: v.Timed})
+		}
+		if v.Timed && answer.Problem != "" {
+			return nil
 		}
 		if v.Retries != "" {
 			answer.Evicts = "" // the home has assumed a first attempt
@@ -46,9 +51,25 @@ func (t Taker) each(ctx context.Context, p rollback.Plan, tag string) []*apiv1.V
 		answer.Key, answer.Machine = rpc.KeyTo(v.Volume), v.Machine
 		return answer
 	})
+	return slices.DeleteFunc(answers, func(s *apiv1.VolumeSnapshot) bool { return s == nil })
 }
 
+// Lacks returns the condition that a list has no snapshot of a volume.
+func Lacks(list []*apiv1.VolumeSnapshot) func(api.Key) bool {
+	return func(key api.Key) bool {
+		return !slices.ContainsFunc(list, func(s *apiv1.VolumeSnapshot) bool { return rpc.KeyOf(s.GetKey()) == key })
+	}
+}
+
+// timedWithin bounds how long a change set waits for a timed snapshot.
+const timedWithin = 20 * time.Second
+
 func (t Taker) call(ctx context.Context, machine string, req *apiv1.TakeSnapshotRequest) *apiv1.VolumeSnapshot {
+	if req.GetTimed() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timedWithin)
+		defer cancel()
+	}
 	answer, err := t.TakeOn(ctx, machine, req)
 	if err != nil {
 		return &apiv1.VolumeSnapshot{Problem: printable.Line(rpc.Message(err))}
@@ -80,18 +101,20 @@ func checkRoom(list []*apiv1.VolumeSnapshot) {
 		needs[s.GetMachine()] += s.GetNeeds()
 	}
 	for _, s := range list {
-		if all := needs[s.GetMachine()]; s.GetProblem() == "" && all > s.GetSpare() {
+		if all := needs[s.GetMachine()]; s.GetProblem() == "" && s.GetNeeds() > 0 && all > s.GetSpare() {
 			s.Problem = fmt.Sprintf("the snapshots there need %dMi, and the disk can spare %dMi", all>>20+1, s.GetSpare()>>20)
 		}
 	}
 }
 
-// Take takes all snapshots or none. It returns them with the edits that record them. prefix begins their tag.
+// Take takes all snapshots or none, but for the timed ones. It returns them with the edits that record them.
+// prefix begins their tag.
 func (t Taker) Take(ctx context.Context, p rollback.Plan, prefix string) (taken []*apiv1.VolumeSnapshot, marks []peer.Edit, err error) {
 	if len(p.Takes) == 0 {
 		return nil, nil, nil
 	}
-	if err := t.Failed(t.Estimate(ctx, p)); err != nil { // before any long copy begins
+	needed := p.WithoutTimed(func(api.Key) bool { return true })
+	if err := t.Failed(t.Estimate(ctx, needed)); err != nil { // before any long copy begins
 		return nil, nil, err
 	}
 
@@ -101,6 +124,7 @@ func (t Taker) Take(ctx context.Context, p rollback.Plan, prefix string) (taken 
 		t.Discard(ctx, taken)
 		return nil, nil, err
 	}
+	p = p.WithoutTimed(Lacks(taken))
 	for i, s := range taken {
 		s.TimeMs = min(max(s.GetTimeMs(), began.UnixMilli()), time.Now().UnixMilli()) // its machine may lie, or have a wrong clock
 		marks = append(marks, p.Takes[i].Mark(tag, time.UnixMilli(s.GetTimeMs())))

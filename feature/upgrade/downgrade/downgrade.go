@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/exemption"
 	"starling.dev/starling/kinds/level"
@@ -19,7 +20,11 @@ import (
 )
 
 // Guard judges the programs that would replace the one of this machine.
-type Guard struct{ Core *peer.Driver }
+type Guard struct {
+	Core *peer.Driver
+	// Volumes is the machine's store. Optional.
+	Volumes *volumes.Store
+}
 
 // Accept fails if a program would ignore something in use.
 func (g Guard) Accept(ctx context.Context, program string) error {
@@ -29,12 +34,23 @@ func (g Guard) Accept(ctx context.Context, program string) error {
 		return err
 	}
 
-	probe := exec.CommandContext(ctx, program, "explain", fieldOfLevel(n.level))
-	probe.WaitDelay = time.Second
-	if probe.Run() != nil {
+	if g.Volumes != nil && volumes.HasPool(g.Volumes.Dir) {
+		n = need{level.History, "can't read the volumes in this machine's pool; back them up, and erase them with `peer delete --now` first"}
+	}
+
+	if !hasLevel(ctx, program, n.level) {
 		return cmp.Or(ctx.Err(), fmt.Errorf("that release %s", n.harm))
 	}
-	return nil
+	if g.Volumes != nil && !hasLevel(ctx, program, level.History) && ctx.Err() == nil {
+		g.Volumes.DropImageHistories()
+	}
+	return ctx.Err()
+}
+
+func hasLevel(ctx context.Context, program string, wanted int) bool {
+	probe := exec.CommandContext(ctx, program, "explain", fieldOfLevel(wanted))
+	probe.WaitDelay = time.Second
+	return probe.Run() == nil
 }
 
 // need is a feature level that the cluster needs.

@@ -198,7 +198,7 @@ func (d *decoder) files(most int) (files []File, err error) {
 }
 
 func (d *decoder) file() (f File) {
-	d.fields(12, func(position int) {
+	d.fields(14, func(position int) {
 		switch position {
 		case 0:
 			f.Path = d.text()
@@ -224,6 +224,10 @@ func (d *decoder) file() (f File) {
 			f.Stamp = d.stamp()
 		case 11:
 			f.Fresh = d.uint() != 0
+		case 12:
+			f.Base = d.stamp()
+		case 13:
+			f.Changes = d.holes()
 		}
 	})
 	if f.Path == "" || f.kind() == 0 {
@@ -271,17 +275,25 @@ func (d *decoder) stamp() (s Stamp) {
 // wanted reads the answer to a list with a number of files.
 func (d *decoder) wanted(files int) (w wanted, err error) {
 	err = d.message(func() {
-		d.fields(2, func(position int) {
-			if position == 1 {
+		d.fields(3, func(position int) {
+			switch position {
+			case 0:
+				w.Files = d.indexes(files)
+			case 1:
 				w.Seed = d.uint()
-				return
-			}
-			for n := d.count(files); n > 0 && d.err == nil; n-- {
-				w.Files = append(w.Files, int(d.int()))
+			case 2:
+				w.Patchable = d.indexes(files)
 			}
 		})
 	})
 	return w, err
+}
+
+func (d *decoder) indexes(most int) (list []int) {
+	for n := d.count(most); n > 0 && d.err == nil; n-- {
+		list = append(list, int(d.int()))
+	}
+	return list
 }
 
 // hashes reads the hashes of a segment. They are valid until the next message is read.

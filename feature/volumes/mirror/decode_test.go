@@ -21,19 +21,14 @@ func TestDecoderReadsWhatGobWrites(t *testing.T) {
 			f := &files[i]
 			f.Path += "x"
 			f.Mode |= unix.S_IFREG
-			for j, h := range f.Holes {
-				from := h.From & (1<<62 - 1)
-				f.Holes[j] = Hole{from, from + segment}
-			}
-			if len(f.Holes) == 0 {
-				f.Holes = nil
-			}
+			f.Holes, f.Changes = validHoles(f.Holes), validHoles(f.Changes)
 			if len(f.Attrs) == 0 {
 				f.Attrs = nil
 			}
 		}
 		want, p := rapid.Make[wanted]().Draw(r, "wanted"), rapid.Make[patch]().Draw(r, "patch")
 		want.Files = append(want.Files, 1)
+		want.Patchable = append(want.Patchable, 1)
 		p.Data = append(p.Data, 1)
 		sums := hashes(make([]byte, segment), want.Seed)
 
@@ -46,13 +41,21 @@ func TestDecoderReadsWhatGobWrites(t *testing.T) {
 			}
 		}
 		expect(files)(in.files(len(files)))
-		expect(want)(in.wanted(len(want.Files)))
+		expect(want)(in.wanted(len(want.Files) + len(want.Patchable)))
 		expect(sums)(in.hashes())
 		expect(p)(in.patch())
 		if _, err := in.patch(); err != io.EOF {
 			r.Fatalf("at the end: %v", err)
 		}
 	})
+}
+
+func validHoles(drawn []Hole) (holes []Hole) {
+	for _, h := range drawn {
+		from := h.From & (1<<62 - 1)
+		holes = append(holes, Hole{from, from + segment})
+	}
+	return holes
 }
 
 func TestLimitsOfAList(t *testing.T) {

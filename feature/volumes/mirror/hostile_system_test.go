@@ -23,7 +23,7 @@ func TestReplacedFileIsNotOpened(t *testing.T) {
 	if f, _ := os.OpenFile(dir+"/f", unix.O_PATH, 0); f.Close() != nil || opened() {
 		t.Skip("before Linux 6.10, inotify also reports O_PATH")
 	}
-	if _, err := openContent(dir, File{Path: "f"}, true); !vanished(err) || opened() {
+	if _, err := OpenContent(dir, File{Path: "f"}, true); !Vanished(err) || opened() {
 		t.Errorf("it was opened: %v", err)
 	}
 }

@@ -23,7 +23,7 @@ func TestListIsBounded(t *testing.T) {
 	if _, refused := Scan(dir); err != nil || refused == nil {
 		t.Error(err, refused)
 	}
-	if _, err := scan(dir, 100); err != errTooMany {
+	if _, err := (&scanner{root: dir, most: 100}).scan(t.Context()); err != errTooMany {
 		t.Error(err)
 	}
 }
@@ -44,7 +44,7 @@ func TestJournalIsBounded(t *testing.T) {
 // A journal that fails halfway would leave no consistent copy.
 func TestImpossibleListIsRefused(t *testing.T) {
 	for _, f := range []File{{Path: strings.Repeat("x", unix.PathMax-2)}, {Path: "f", Used: 2 * segment}} {
-		if _, err := (&Target{Dir: t.TempDir(), Room: segment}).plan([]File{{Path: ".", Mode: unix.S_IFDIR}, f}); err == nil {
+		if _, err := (&Target{Dir: t.TempDir(), Room: segment}).plan(t.Context(), []File{{Path: ".", Mode: unix.S_IFDIR}, f}); err == nil {
 			t.Errorf("accepted %.9s", f.Path)
 		}
 	}

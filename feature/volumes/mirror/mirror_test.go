@@ -59,7 +59,7 @@ func dump(dir string) (text string) {
 	files, err := Scan(dir)
 	for _, f := range files {
 		var content []byte
-		if f.Stamp, f.Used = (Stamp{}), 0; f.hasContent() {
+		if f.Stamp, f.Used = (Stamp{}), 0; f.HasContent() {
 			content, _ = os.ReadFile(filepath.Join(dir, f.Path))
 		}
 		text += fmt.Sprintf("%v %.4x %v\n", f, sha256.Sum256(content), err)

@@ -1,7 +1,7 @@
 package mirror
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +30,9 @@ type File struct {
 	Stamp Stamp
 	// Fresh means that the target has to create the file.
 	Fresh bool
+	// Base is the stamp of an earlier content, from which this one differs only in Changes. It is zero if none is known.
+	Base    Stamp
+	Changes []Hole
 }
 
 // Stamp changes when a file does. If Changed is 0, the file may change without a new stamp.
@@ -37,6 +40,9 @@ type Stamp struct {
 	Inode   uint64
 	Changed int64
 }
+
+// Is reports whether two stamps prove that a file has not changed.
+func (s Stamp) Is(other Stamp) bool { return s == other && s.Changed != 0 }
 
 // Stamps holds the stamps of files, by a hash of their path, size and time of modification.
 type Stamps map[uint64]Stamp
@@ -67,7 +73,11 @@ const settling = 2 * time.Second
 
 func (f File) kind() uint32 { return f.Mode & unix.S_IFMT }
 
-func (f File) hasContent() bool { return f.kind() == unix.S_IFREG && f.Link == "" }
+// HasContent reports whether a file is a regular one, under its first name.
+func (f File) HasContent() bool { return f.kind() == unix.S_IFREG && f.Link == "" }
+
+// IsHardLink reports whether a file is a further name of a regular one.
+func (f File) IsHardLink() bool { return f.kind() == unix.S_IFREG && f.Link != "" }
 
 // Size returns the total size of the content.
 func Size(files []File) (bytes int64) {
@@ -92,8 +102,8 @@ func open(dir, name string, flags int) (*os.File, error) {
 	return os.NewFile(uintptr(fd), path.Join(dir, name)), nil
 }
 
-// vanished reports whether an error says that a file was removed or replaced.
-func vanished(err error) bool {
+// Vanished reports whether an error says that a file was removed or replaced.
+func Vanished(err error) bool {
 	return slices.ContainsFunc([]error{fs.ErrNotExist, unix.ENOTDIR, unix.ELOOP, unix.ENXIO}, func(e error) bool { return errors.Is(err, e) })
 }
 
@@ -109,15 +119,22 @@ func (f File) text() int {
 }
 
 // Scan lists a directory tree, parents first. The tree may change meanwhile.
-func Scan(dir string) ([]File, error) { return scan(dir, maxFiles()) }
+func Scan(dir string) ([]File, error) { return Rescan(context.Background(), dir, nil) }
+
+// Rescan is like [Scan], and quicker for the files of an earlier list whose stamps have not changed. earlier has them by their inodes.
+func Rescan(ctx context.Context, dir string, earlier map[uint64]*File) ([]File, error) {
+	s := scanner{root: dir, earlier: earlier, most: maxFiles()}
+	return s.scan(ctx)
+}
 
 // ScanFile lists a directory as if one of its files were the only one.
 func ScanFile(dir, name string) ([]File, error) {
-	root, _, err := describe(dir, ".")
+	var s scanner
+	root, _, err := s.describe(unix.AT_FDCWD, dir, ".")
 	if err != nil {
 		return nil, err
 	}
-	file, _, err := describe(path.Join(dir, name), name)
+	file, _, err := s.describe(unix.AT_FDCWD, path.Join(dir, name), name)
 	return []File{root, file}, err
 }
 
@@ -130,82 +147,127 @@ func maxFiles() int {
 
 var errTooMany = errors.New("there are too many files; a machine needs 2Ki of memory for each")
 
-func scan(dir string, most int) ([]File, error) {
-	root, _, err := describe(dir, ".")
-	files, linked, room := []File{root}, map[uint64]string{}, textPerList
-	for i := 0; i < len(files) && err == nil; i++ {
-		if files[i].kind() != unix.S_IFDIR {
+// scanner lists one tree.
+type scanner struct {
+	root    string
+	earlier map[uint64]*File
+	most    int // files
+
+	files []File
+	// linked has the first path of each regular file with several names, by its inode.
+	linked map[uint64]string
+	// room is the number of bytes that the text of the list may still take.
+	room int
+}
+
+func (s *scanner) scan(ctx context.Context) ([]File, error) {
+	root, _, err := s.describe(unix.AT_FDCWD, s.root, ".")
+	if err != nil {
+		return nil, err
+	}
+	s.files = append(make([]File, 0, len(s.earlier)+len(s.earlier)/16), root)
+	s.linked, s.room = map[uint64]string{}, textPerList
+
+	for i := 0; i < len(s.files); i++ {
+		if s.files[i].kind() != unix.S_IFDIR {
 			continue
 		}
-		var more []File
-		if more, err = list(dir, files[i].Path, linked, &room, most-len(files)); i > 0 && vanished(err) {
-			err = nil
+		if err := s.list(ctx, s.files[i].Path); err != nil && (i == 0 || !Vanished(err)) {
+			return nil, err
 		}
-		files = append(files, more...)
 	}
-	return files, err
+	return s.files, nil
 }
 
 func tooDeep(name string) error {
 	return fmt.Errorf("a path is too long; shorten or remove the one that begins with %.40q", name)
 }
 
-func list(root, dir string, linked map[uint64]string, room *int, most int) (files []File, err error) {
-	d, err := open(root, dir, unix.O_DIRECTORY)
+// list adds the files of one directory.
+func (s *scanner) list(ctx context.Context, dir string) error {
+	d, err := open(s.root, dir, unix.O_DIRECTORY)
 	if errors.Is(err, unix.ENAMETOOLONG) {
-		return nil, tooDeep(dir)
+		return tooDeep(dir)
 	} else if err != nil {
-		return nil, err
+		return err
 	}
 	defer d.Close()
+
+	most := s.most - len(s.files)
 	names, err := d.Readdirnames(most + 1)
 	if len(names) > most {
-		return nil, errTooMany
-	} else if err == io.EOF {
-		return nil, nil
+		return errTooMany
+	} else if err != nil && err != io.EOF {
+		return err
 	}
 	slices.Sort(names)
+
+	fd, prefix := int(d.Fd()), strings.TrimPrefix(dir+"/", "./")
 	for _, name := range names {
-		f, shared, err := describe(fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), name), path.Join(dir, name))
-		if vanished(err) {
+		f, shared, err := s.describe(fd, name, prefix+name)
+		if Vanished(err) {
 			continue
-		} else if err != nil {
-			return nil, err
 		}
-		if first := linked[f.Stamp.Inode]; shared && first != "" {
-			f.Link, f.Size, f.Used = first, 0, 0
-		} else if shared {
-			linked[f.Stamp.Inode] = f.Path
+		if err == nil {
+			err = s.add(f, shared)
 		}
-		if *room += textPerFile - f.text(); *room < 0 {
-			return nil, fmt.Errorf("the paths and extended attributes of the files are too long: more than %d bytes on average", textPerFile)
+		if err != nil || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
 		}
-		files = append(files, f)
 	}
-	return files, err
+	return nil
 }
 
-// describe describes a file, and reports whether it is a regular one with several names.
-func describe(at, name string) (f File, shared bool, err error) {
-	var s unix.Stat_t
-	if err := unix.Lstat(at, &s); err != nil {
-		return f, false, &fs.PathError{Op: "stat", Path: name, Err: err}
+func (s *scanner) add(f File, shared bool) error {
+	if first := s.linked[f.Stamp.Inode]; shared && first != "" {
+		f.Link, f.Size, f.Used = first, 0, 0
+	} else if shared {
+		s.linked[f.Stamp.Inode] = f.Path
 	}
-	f = File{Path: name, Mode: s.Mode, UID: s.Uid, GID: s.Gid, Modified: s.Mtim.Nano(), Stamp: Stamp{Inode: s.Ino}}
-	if time.Since(time.Unix(s.Ctim.Unix())).Abs() > settling {
-		f.Stamp.Changed = s.Ctim.Nano()
+
+	s.room += textPerFile - f.text()
+	if s.room < 0 {
+		return fmt.Errorf("the paths and extended attributes of the files are too long: more than %d bytes on average", textPerFile)
 	}
+	s.files = append(s.files, f)
+	return nil
+}
+
+// describe describes the file with a name in an open directory, and reports whether it is a regular one with several names.
+func (s *scanner) describe(dir int, name, listed string) (f File, shared bool, err error) {
+	var stat unix.Stat_t
+	if err := unix.Fstatat(dir, name, &stat, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+		return f, false, &fs.PathError{Op: "stat", Path: listed, Err: err}
+	}
+	f = File{Path: listed, Mode: stat.Mode, UID: stat.Uid, GID: stat.Gid, Modified: stat.Mtim.Nano(), Stamp: Stamp{Inode: stat.Ino}}
+	if time.Since(time.Unix(stat.Ctim.Unix())).Abs() > settling {
+		f.Stamp.Changed = stat.Ctim.Nano()
+	}
+
 	switch f.kind() {
 	case unix.S_IFLNK:
-		f.Link, err = os.Readlink(at)
+		f.Link, err = os.Readlink(pathIn(dir, name))
 		if err != nil {
 			return f, false, err
 		}
 	case unix.S_IFREG:
-		f.Size, f.Used, shared = s.Size, min(s.Size, s.Blocks*512), s.Nlink > 1
+		f.Size, f.Used, shared = stat.Size, min(stat.Size, stat.Blocks*512), stat.Nlink > 1
 	}
-	f.Attrs, err = attributes(at)
+
+	if was := s.earlier[stat.Ino]; was != nil && f.Stamp.Is(was.Stamp) {
+		f.Attrs = was.Attrs
+	} else {
+		f.Attrs, err = attributes(pathIn(dir, name))
+	}
 	return f, shared, err
+}
+
+// pathIn returns a path of the file with a name in an open directory.
+func pathIn(dir int, name string) string {
+	if dir == unix.AT_FDCWD {
+		return name
+	}
+	return fmt.Sprintf("/proc/self/fd/%d/%s", dir, name)
 }
 
 // portable reports whether an extended attribute means the same on another machine.
@@ -241,29 +303,4 @@ func attributes(at string) (map[string]string, error) {
 		}
 	}
 	return attrs, nil
-}
-
-// openContent opens a file of a scan. If the tree is live, it makes sure that later writes change the stamp.
-func openContent(dir string, f File, live bool) (*os.File, error) {
-	at, err := open(dir, f.Path, unix.O_PATH) // it may be a device by now, and opening one has effects
-	if err != nil {
-		return nil, err
-	}
-	defer at.Close()
-	var s unix.Stat_t
-	if err := unix.Fstat(int(at.Fd()), &s); err != nil || live && s.Ino != f.Stamp.Inode || s.Mode&unix.S_IFMT != unix.S_IFREG {
-		return nil, cmp.Or(err, fs.ErrNotExist)
-	}
-	fd, err := unix.Open(fmt.Sprint("/proc/self/fd/", at.Fd()), unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
-	if errors.Is(err, unix.EWOULDBLOCK) {
-		return nil, fmt.Errorf("a program keeps others from reading %q; if that lasts, stop its pod", f.Path)
-	} else if err != nil {
-		return nil, &fs.PathError{Op: "open", Path: at.Name(), Err: err}
-	}
-	if live { // a write to a mapped page changes the file's times only if the page is clean
-		if err := unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); err != nil {
-			return nil, errors.Join(err, unix.Close(fd))
-		}
-	}
-	return os.NewFile(uintptr(fd), at.Name()), nil
 }

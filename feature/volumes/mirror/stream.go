@@ -34,6 +34,8 @@ const (
 type wanted struct {
 	Files []int
 	Seed  uint64
+	// Patchable lists those of the files whose base the receiver has. Only their changes are compared.
+	Patchable []int
 }
 
 // patch is new content for a file. The last one has End set.
@@ -53,16 +55,6 @@ func hashes(data []byte, seed uint64) (list []byte) {
 	return list
 }
 
-// Source is a directory to send.
-type Source struct {
-	Dir   string
-	Files []File
-	// Live means that the files may change meanwhile.
-	Live bool
-	// Progress is told how many bytes were compared, and how many there are.
-	Progress func(done, total int64)
-}
-
 type sender struct {
 	Source
 	in          *decoder
@@ -77,7 +69,7 @@ func Send(r io.Reader, w io.Writer, from Source) error {
 	buffered := bufio.NewWriterSize(w, segment)
 	s := &sender{Source: from, in: newDecoder(r), out: gob.NewEncoder(buffered), buf: make([]byte, segment)}
 	for i, f := range s.Files {
-		s.Files[i].Holes = findHoles(s.Dir, f)
+		s.Files[i].Holes = s.holesOf(f)
 	}
 	if err := cmp.Or(s.out.Encode(s.Files), buffered.Flush()); err != nil {
 		return err
@@ -88,15 +80,16 @@ func Send(r io.Reader, w io.Writer, from Source) error {
 	}
 	previous := -1
 	for _, i := range want.Files {
-		if i <= previous || i >= len(s.Files) || !s.Files[i].hasContent() {
+		if i <= previous || i >= len(s.Files) || !s.Files[i].HasContent() {
 			return errors.New("the receiver asks for an unknown file, or out of order")
 		}
 		previous = i
-		s.seed, s.total = want.Seed, s.total+s.Files[i].Size
-		for _, h := range s.Files[i].Holes {
-			s.total -= h.To - h.From
+		if _, hasBase := slices.BinarySearch(want.Patchable, i); !hasBase {
+			s.Files[i].Base = Stamp{}
 		}
+		s.total += s.Files[i].compared()
 	}
+	s.seed = want.Seed
 	for _, i := range want.Files {
 		if err := s.file(i); err != nil {
 			return err
@@ -107,11 +100,13 @@ func Send(r io.Reader, w io.Writer, from Source) error {
 
 func (s *sender) file(i int) error {
 	f := s.Files[i]
-	in, err := openContent(s.Dir, f, s.Live)
-	if s.Live && vanished(err) {
+	in, err := s.content(f)
+	if s.Live && Vanished(err) {
 		err = s.out.Encode(patch{File: i, Vanished: true})
 	}
-	defer in.Close()
+	if in != nil {
+		defer in.Close()
+	}
 	for at, n := range f.segments() {
 		if err != nil {
 			break
@@ -160,7 +155,7 @@ func (t *Target) Receive(r io.Reader, w io.Writer, abort func(), journal string)
 		err = u.growth.addList()
 	}
 	if err == nil && journal == "" {
-		err = u.shape()
+		err = t.shape(u)
 	}
 	if err != nil {
 		return err
@@ -196,14 +191,20 @@ func (t *Target) read(in *decoder) (*update, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.plan(files)
+	return t.plan(context.Background(), files)
 }
 
 // ask sends the hashes of the files that may differ.
 func (u *update) ask(ctx context.Context, w io.Writer) error {
 	buffered := bufio.NewWriterSize(w, 16<<10)
 	out, seed, buf := gob.NewEncoder(buffered), rand.Uint64(), make([]byte, segment)
-	err := out.Encode(wanted{u.changed, seed})
+	want := wanted{Files: u.changed, Seed: seed}
+	for _, i := range u.changed {
+		if u.files[i].Base != (Stamp{}) {
+			want.Patchable = append(want.Patchable, i)
+		}
+	}
+	err := out.Encode(want)
 	for _, i := range u.changed {
 		f, name := u.files[i], os.DevNull
 		if !f.Fresh {
@@ -318,7 +319,7 @@ func (t *Target) Replay(journal string) error {
 	in := newDecoder(f)
 	u, err := t.read(in)
 	if err == nil {
-		err = u.shape()
+		err = t.shape(u)
 	}
 	if err == nil {
 		err = t.apply(u, in)

@@ -2,10 +2,10 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path"
@@ -55,7 +55,7 @@ func check(files []File) error {
 	seen := map[string]File{".": files[0]}
 	for _, f := range files[1:] {
 		_, twice := seen[f.Path]
-		badLink := f.Link != "" && f.kind() != unix.S_IFLNK && (f.kind() != unix.S_IFREG || !seen[f.Link].hasContent())
+		badLink := f.Link != "" && f.kind() != unix.S_IFLNK && (f.kind() != unix.S_IFREG || !seen[f.Link].HasContent())
 		if twice || badLink || f.Size < 0 || !filepath.IsLocal(f.Path) || path.Clean(f.Path) != f.Path || seen[path.Dir(f.Path)].kind() != unix.S_IFDIR {
 			return fmt.Errorf("the list of files has an invalid entry, %q", f.Path)
 		}
@@ -67,8 +67,8 @@ func check(files []File) error {
 var errTooLarge = errors.New("the files don't fit into the copy, where even shared blocks take separate space; increase the volume's size")
 
 // plan compares the target with a list of files, and changes nothing.
-func (t *Target) plan(files []File) (*update, error) {
-	old, err := Scan(t.Dir)
+func (t *Target) plan(ctx context.Context, files []File) (*update, error) {
+	old, err := Rescan(ctx, t.Dir, nil)
 	if err = errors.Join(err, check(files)); err != nil {
 		return nil, err
 	}
@@ -87,16 +87,21 @@ func (t *Target) plan(files []File) (*update, error) {
 		was := u.old[f.Path]
 		f.Fresh = f.Fresh || was.kind() != f.kind() || was.Link != f.Link || fresh[path.Dir(f.Path)] || f.kind() == unix.S_IFREG && fresh[f.Link]
 		fresh[f.Path] = f.Fresh
-		if f.hasContent() && (f.Fresh || f.Stamp.Changed == 0 || t.stamps[f.Path] != f.Stamp) {
+		if f.HasContent() && (f.Fresh || !f.Stamp.Is(t.stamps[f.Path])) {
 			u.changed = append(u.changed, i)
-			delete(t.stamps, f.Path)
+		}
+		if f.Fresh || !f.Base.Is(t.stamps[f.Path]) {
+			f.Base, f.Changes = Stamp{}, nil
 		}
 	}
 	return u, nil
 }
 
 // shape removes and creates files, and sets their sizes.
-func (u *update) shape() error {
+func (t *Target) shape(u *update) error {
+	for _, i := range u.changed {
+		delete(t.stamps, u.files[i].Path)
+	}
 	gone := maps.Clone(u.old)
 	for _, f := range u.files {
 		if !f.Fresh && !special(f) {
@@ -104,6 +109,7 @@ func (u *update) shape() error {
 		}
 	}
 	for _, f := range gone { // the order has no effect
+		delete(t.stamps, f.Path)
 		if err := os.RemoveAll(u.at(f)); err != nil {
 			return err
 		}
@@ -133,7 +139,7 @@ func (u *update) create(f File) (err error) {
 	default:
 		err = unix.Mknod(u.at(f), f.kind()|0o600, 0)
 	}
-	if err == nil && f.hasContent() && (f.Fresh || u.old[f.Path].Size != f.Size) {
+	if err == nil && f.HasContent() && (f.Fresh || u.old[f.Path].Size != f.Size) {
 		err = os.Truncate(u.at(f), f.Size)
 	}
 	return err
@@ -180,30 +186,35 @@ func setAttributes(at string, f File) error {
 // Clone makes the target equal to a directory of this machine, and returns the list of its files. They share their
 // blocks if the file system can do that. Nothing is synced.
 func (t *Target) Clone(ctx context.Context, dir string) ([]File, error) {
-	files, err := Scan(dir)
+	files, err := Rescan(ctx, dir, nil)
 	if err != nil {
 		return nil, err
 	}
-	u, err := t.plan(files)
+	return files, t.Fill(ctx, Source{Dir: dir, Files: files, Live: true})
+}
+
+// Fill is like [Target.Clone], for any source. It clears the stamps of the source's files that have vanished.
+func (t *Target) Fill(ctx context.Context, from Source) error {
+	u, err := t.plan(ctx, from.Files)
 	if err == nil {
-		err = u.shape()
+		err = t.shape(u)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	buf := make([]byte, 2*segment)
 	for _, i := range u.changed {
-		if err := u.clone(ctx, dir, u.files[i], buf); vanished(err) {
-			u.files[i].Stamp, files[i].Stamp = Stamp{}, Stamp{}
+		if err := u.clone(ctx, from, u.files[i], buf); from.Live && Vanished(err) {
+			u.files[i].Stamp, from.Files[i].Stamp = Stamp{}, Stamp{}
 		} else if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return files, t.finish(u)
+	return t.finish(u)
 }
 
-func (u *update) clone(ctx context.Context, dir string, f File, buf []byte) error {
-	in, err := openContent(dir, f, true)
+func (u *update) clone(ctx context.Context, from Source, f File, buf []byte) error {
+	in, err := from.content(f)
 	if err != nil {
 		return err
 	}
@@ -213,11 +224,12 @@ func (u *update) clone(ctx context.Context, dir string, f File, buf []byte) erro
 		return err
 	}
 	defer out.Close()
-	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) == nil {
+	if in.ShareWith(out) == nil {
 		return ctx.Err()
 	}
-	f.Holes = findHoles(dir, f)
-	err = u.punch(f)
+
+	f.Holes, f.Base = from.holesOf(f), Stamp{}
+	err = cmp.Or(out.Truncate(f.Size), u.punch(f))
 	for at, n := range f.segments() {
 		if err != nil {
 			break
@@ -228,29 +240,6 @@ func (u *update) clone(ctx context.Context, dir string, f File, buf []byte) erro
 		}
 	}
 	return err
-}
-
-// readAt fills buf. Beyond the end of the file, it reads zeros.
-func readAt(f *os.File, buf []byte, at int64) error {
-	n, err := f.ReadAt(buf, at)
-	clear(buf[n:])
-	if err == io.EOF {
-		return nil
-	}
-	return err
-}
-
-// Shares reports whether files in a directory can share blocks.
-func Shares(dir string) bool {
-	var fds [2]int
-	for i := range fds {
-		var err error
-		if fds[i], err = unix.Open(dir, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600); err != nil {
-			return false
-		}
-		defer unix.Close(fds[i])
-	}
-	return unix.IoctlFileClone(fds[0], fds[1]) == nil
 }
 
 // Sync makes all changes of a directory's file system durable.

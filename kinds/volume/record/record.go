@@ -50,6 +50,10 @@ type Data struct {
 	Round int64
 	// Time is when the data was last current, if that is known.
 	Time time.Time
+	// Arrived is when the last round of a copy has ended. The copy shows an instant between Time and that.
+	Arrived time.Time `json:",omitzero"`
+	// Began has the last few times at which the volume was created with this data, or continued from it instead of other data.
+	Began []time.Time `json:",omitempty"`
 	// Users are the IDs of the pods that may have it mounted.
 	Users []string
 	// Closed keeps pods from using a home.
@@ -148,6 +152,7 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 	}
 	if d.Role != Home {
 		d.Round, d.Time, d.Tag, d.Bytes = 0, time.Time{}, "", 0
+		d.Arrived = time.Time{}
 	}
 	d.Volume, d.Role, d.Claim, d.Closed, d.Written = v.ID, Home, c, false, time.Time{}
 	d.Discarded, d.Evicted = false, false
@@ -300,5 +305,22 @@ func (r *Record) Close(volume string, live host.Volume) error {
 		return fmt.Errorf("%w; `peer status` shows pods that can't follow it, and `peer volume cancel` ends a request", ErrInUse)
 	}
 	d.Closed = true
+	return nil
+}
+
+// Exchange gives a home that no pod uses the directory of other data, which has the same files. That gets the home's directory,
+// and is set aside if it is kept.
+func (r *Record) Exchange(home, other string, isKept bool) error {
+	d, o := r.Named(home), r.Named(other)
+	if d == nil || o == nil || d.Role != Home || d.Closed {
+		return ErrNotHeld
+	}
+	if len(d.Users) > 0 {
+		return ErrInUse
+	}
+	d.Name, o.Name = o.Name, d.Name
+	if isKept {
+		o.Volume, o.Role = d.Volume, Aside // without the claim, which stands for the home alone
+	}
 	return nil
 }

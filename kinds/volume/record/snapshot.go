@@ -24,19 +24,30 @@ func (d *Data) From() string {
 	return ""
 }
 
+// MayHaveHistory reports whether the data may have been a home, and so have timed snapshots.
+func (d *Data) MayHaveHistory() bool {
+	return d.Role != Snapshot && d.Role != Replica && d.Volume != ""
+}
+
 // UpdateTag begins the tag of a snapshot that an automatic update has taken.
 const UpdateTag = "update-"
+
+// TimedTag begins the tag of a snapshot that a volume's history has got before a new image.
+const TimedTag = "timed-"
 
 // IsKeptSnapshot reports whether data counts among the snapshots that a volume keeps.
 func (d *Data) IsKeptSnapshot() bool { return d.Role == Snapshot && !d.Discarded }
 
-// Series returns [host.RetryTag], [UpdateTag], or "" for a person's snapshot. A snapshot evicts only those of its series.
+// Series returns [host.RetryTag], [UpdateTag], [TimedTag], or "" for a person's snapshot.
+// A snapshot evicts only those of its series.
 func (d *Data) Series() string {
 	switch {
 	case strings.HasSuffix(d.Tag, host.RetryTag):
 		return host.RetryTag
 	case strings.HasPrefix(d.Tag, UpdateTag):
 		return UpdateTag
+	case strings.HasPrefix(d.Tag, TimedTag):
+		return TimedTag
 	}
 	return ""
 }
@@ -50,4 +61,10 @@ func (r *Record) Newer(snapshot *Data, recorded string) int64 {
 		return int64(n - 1)
 	}
 	return int64(len(later))
+}
+
+// NoteBeginning adds a time to Began.
+func (d *Data) NoteBeginning(at time.Time) {
+	const earlierKept = 15
+	d.Began = append(d.Began[max(len(d.Began)-earlierKept, 0):], at)
 }

@@ -304,7 +304,7 @@ func TestHistoryAsksForAuthorsAndTimes(t *testing.T) {
 	if got.GetSinceMs() != at.UnixMilli() {
 		t.Errorf("since %d, want %d", got.GetSinceMs(), at.UnixMilli())
 	}
-	f.run(t, "history", "--since", "yesterday").wantErr(t, exit.Error, "--since: \"yesterday\"")
+	f.run(t, "history", "--since", "lately").wantErr(t, exit.Error, "--since: \"lately\"")
 }
 
 func TestInviteAndRemove(t *testing.T) {

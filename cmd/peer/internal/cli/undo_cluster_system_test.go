@@ -33,6 +33,7 @@ import (
 	"starling.dev/starling/feature/projects"
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/identity"
 	"starling.dev/starling/peer/vault"
 	"starling.dev/starling/test/rig"
@@ -72,7 +73,11 @@ func newRealPeer(t *testing.T, succeeded *sync.Map) *realPeer {
 	p, log := &realPeer{t: t}, slog.New(slog.DiscardHandler)
 	p.volumes = &volumes.Store{
 		Dir: t.TempDir(), Known: p.known, Secret: p.values, Log: log, Pause: func(context.Context, string, bool) error { return nil },
+		Again: func(ctx context.Context, key api.Key, step string) {
+			p.rig.Driver.Post(ctx, engine.Again{Key: key, Step: step})
+		},
 	}
+	t.Cleanup(func() { noError(t, volumes.Unmount(p.volumes.Dir)) })
 	secrets, err := vault.Open(t.TempDir(), rig.KeyOf("m1"))
 	noError(t, err)
 	p.rig, err = rig.Open(rig.Config{Dir: t.TempDir(), Machine: 1, Machines: 1, Logger: log, Volumes: p.volumes})

@@ -43,6 +43,7 @@ var operatorMoves = map[string][]string{
 	},
 	"DuplicateData": {"volume recover DATA --as look"},
 	"DiscardData":   {"volume discard DATA --yes", "volume discard DATA --yes --now"},
+	"ConvertVolume": {"apply -f SIZED --yes; volume convert volume/shop/uploads", "volume convert VOLUME"},
 }
 
 // harmlessCalls has the other calls that an operator may make and a viewer may not, each with the reason why it doesn't count.
@@ -74,9 +75,9 @@ func (o operator) expand(move string) (args []string) {
 		case "SET":
 			word = pick(o, o.history(&apiv1.Key{Namespace: "shop"})...).GetChangeSet()
 		case "DATA":
-			data := pick(o, o.volumes.List(o.t.Context())...)
+			data := pick(o, o.volumes.List(o.t.Context(), nil)...)
 			args, word = append(args, data.Key.String()), "m1/"+data.Name
-		case "SPECS", "STINGY", "COMPOSE":
+		case "SPECS", "STINGY", "SIZED", "COMPOSE":
 			word = o.files[word]
 		}
 		args = append(args, word)

@@ -59,6 +59,7 @@ func newShop(p *realPeer) *shop {
 	for word, text := range map[string]string{
 		"FIRST": fmt.Sprintf(shopSpecs, backups, 2, "first"), "SPECS": fmt.Sprintf(shopSpecs, backups, 2, "second"),
 		"STINGY":  fmt.Sprintf(shopSpecs, backups, 1, "third"),
+		"SIZED":   strings.Replace(fmt.Sprintf(shopSpecs, backups, 2, "second"), "backup: {", "size: 64Mi, backup: {", 1),
 		"COMPOSE": `{name: shop, services: {web: {image: "app:1", volumes: ["uploads:/uploads"]}}, volumes: {uploads: {}}}`,
 	} {
 		s.files[word] = filepath.Join(dir, word+".yaml")
@@ -113,7 +114,7 @@ func (s *shop) history(key *apiv1.Key) []*apiv1.HistoryEntry {
 
 // find returns the first data of a volume that has a property.
 func (s *shop) find(key api.Key, has func(volumes.Item) bool) (volumes.Item, bool) {
-	for _, item := range s.volumes.List(s.t.Context()) {
+	for _, item := range s.volumes.List(s.t.Context(), nil) {
 		if item.Key == key && has(item) {
 			return item, true
 		}

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/cmd/peer/internal/volumes"
 	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/kinds/volume/record"
 	"starling.dev/starling/peer/audit"
 )
 
@@ -38,6 +39,10 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 			homes, _ := volumes.HomesOn(cmd.Context(), c.Conn.Peer(), name) // only for the warnings
 			secrets := rotationAdvice(cmd.Context(), c, name)
 			asks := !c.Agreed() && c.Term.HasTerminal() && mayManage(cmd.Context(), c)
+			if sayUnmoved(cmd.Context(), c, name) && !c.Agreed() && !c.Term.HasTerminal() {
+				sayHomes(c, name, homes)
+				return errors.New("nothing was changed; to go on without a terminal, add --yes")
+			}
 			if asks {
 				if err := askToRemove(cmd.Context(), c, name, homes, secrets); err != nil {
 					return err
@@ -68,6 +73,18 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 	c.AddYesFlag(cmd)
 	cmd.Flag("yes").Usage = "don't ask. Without a terminal, a machine that runs and has the data of volumes needs this"
 	return cmd
+}
+
+// sayUnmoved names the data that only a running machine has, and that no drain moves. It reports whether there is any.
+func sayUnmoved(ctx context.Context, c *command.Parts, machine string) (found bool) {
+	left, _ := volumes.LeftBehind(ctx, c.Conn.Peer(), machine) // the removal reports a peer that can't be reached
+	for _, d := range left {
+		if d.GetRole() != string(record.Home) {
+			c.Term.Say("%s will be cut off from %s/%s (%s)", client.KeyOf(d.GetKey()), machine, d.GetName(), d.GetRole())
+			found = true
+		}
+	}
+	return found
 }
 
 // rotationAdvice lists the secrets whose values a machine may have. It returns "" if there are none.
@@ -123,6 +140,12 @@ func mayManage(ctx context.Context, c *command.Parts) bool {
 	return err != nil || got.GetAllowed()
 }
 
+func sayHomes(c *command.Parts, machine string, homes []api.Key) {
+	for _, key := range homes {
+		c.Term.Say("The data of %s is on %s.", key, machine)
+	}
+}
+
 // askToRemove lists the machine's volumes and secrets, and returns an error unless the person agrees.
 func askToRemove(ctx context.Context, c *command.Parts, machine string, homes []api.Key, secrets string) error {
 	all, err := c.Conn.Peer().Machines(ctx, &apiv1.MachinesRequest{})
@@ -130,9 +153,7 @@ func askToRemove(ctx context.Context, c *command.Parts, machine string, homes []
 		return err // the removal refuses an unknown name
 	}
 
-	for _, key := range homes {
-		c.Term.Say("The data of %s is on %s.", key, machine)
-	}
+	sayHomes(c, machine, homes)
 	c.Term.Note(secrets)
 	if !c.Term.Confirm(ctx, "Remove "+machine+" permanently?") {
 		return &exit.Status{Code: exit.Error, Err: errors.New("nothing was changed")}

@@ -16,7 +16,7 @@ import (
 )
 
 // harmless lists the subcommands that change no data, so that an app's name may stand for its volume.
-var harmless = []string{"backup", "backups", "verify"}
+var harmless = []string{"backup", "backups", "history", "verify"}
 
 // volumeOfApp handles a missing volume whose name is an app's. For a harmless command, it returns the app's only volume, and
 // otherwise an error that names the volumes. For any other name, it returns notFound.

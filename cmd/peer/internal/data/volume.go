@@ -18,15 +18,29 @@ import (
 
 const volumeHelp = "Volumes are declared in specs; see `peer explain volume`. `peer get volumes` lists them.\n" +
 	"Write a volume of another namespace as NAMESPACE/VOLUME, or use -n.\n" +
-	"backup, backups and verify also take the name of a running app with one volume."
+	"backup, backups, history and verify also take the name of a running app with one volume."
 
 const moveHelp = `Move a volume with its pods, which stop only for the last changes.
 
 Owners, modes, ACLs, capabilities, and the attributes user.* and trusted.* are kept. The old machine frees the space
-after ten minutes. A volume can't move with more than one file per 2Ki of a machine's memory, or from a member while
-it holds more than its size.`
+once the volume's history there has expired, or after ten minutes if it has none or the disk needs the room. A volume
+can't move with more than one file per 2Ki of a machine's memory, or from a member while it holds more than its size.`
+
+const convertShort = "Give a volume in a plain directory a history, and the size in its spec"
+
+const convertHelp = convertShort + `.
+
+It copies the data on its machine, which needs room for that. The pods stop only for the last changes. If the command
+is interrupted, they go on with the directory. A move converts a volume too.`
 
 const cancelHelp = `Cancel a move, or a rollback with data. After a cancelled rollback, the old specs run with the newer data.`
+
+const historyShort = "List the earlier states: snapshots, backups, copies, and data that was set aside"
+
+const historyHelp = historyShort + `.
+
+Times are in this computer's zone. The own size of a timed snapshot is the part that the next one does not share.
+restore --at takes each time and each ID of the list.`
 
 const recoverShort = `Continue from data that ls shows, or from "empty", and set the current data aside`
 
@@ -94,7 +108,7 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 				return err
 			}
 			volume := volumes.Volume{Peer: c.Conn.Peer(), Key: key, Author: c.Conn.Author(), Print: c.Term.Print, Say: c.Term.Say}
-			volume.Style = c.Term.Style()
+			volume.Style, volume.Clock = c.Term.Style(), c.Clock
 			err = do(volume, cmd.Context(), args[len(args)-1])
 			if !client.Is(err, api.NotFound) {
 				return err
@@ -114,13 +128,16 @@ func VolumeCommand(c *command.Parts) *cobra.Command {
 		func(v volumes.Volume, ctx context.Context, machine string) error { return v.Move(ctx, machine, plan) })
 	move.Long = moveHelp
 	move.Flags().BoolVar(&plan, "plan", false, "only show what would move")
+	add("convert VOLUME", convertShort, "convert db-0-data", only(volumes.Volume.Convert)).Long = convertHelp
 	add("cancel VOLUME", "Cancel a move, or a rollback with data", "cancel db-0-data", only(volumes.Volume.Cancel)).Long = cancelHelp
 	add("backup VOLUME", "Make a backup now", "backup db-0-data", only(volumes.Volume.Backup))
 	add("backups VOLUME", "List the backups", "backups db-0-data", only(volumes.Volume.ListBackups))
 	add("verify VOLUME", "Read and check all backups", "verify db-0-data", only(volumes.Volume.Verify))
-	restore := add("restore VOLUME", "Continue from a backup, and set the current data aside", "restore db-0-data --at 2026-03-01 --as old-db",
+	add("history VOLUME", historyShort, "history db-0-data", only(volumes.Volume.History)).Long = historyHelp
+	restore := add("restore VOLUME", "Go back to a time or to a backup, and set the current data aside", "restore db-0-data --at 14:06",
 		func(v volumes.Volume, ctx context.Context, _ string) error { return v.Restore(ctx, at, as) })
-	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
+	restore.Flags().StringVar(&at, "at", "", "the last state up to this `TIME`, as in 14:06, \"yesterday 14:06\" or 20m, "+
+		"or the one with this ID (default: the last backup)")
 	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
 	recovery := add("recover VOLUME DATA", recoverShort, "recover db-0-data m2/1",
 		func(v volumes.Volume, ctx context.Context, data string) error {

@@ -27,7 +27,7 @@ func (linuxMachine) AddCommands(c *command.Parts, root *cobra.Command) {
 	command.AddGroup(root, "Test", labs.LabCommand(), labs.SimCommand(c))
 	root.AddCommand(
 		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), labs.DemoImageCommand(),
-		helperCommand("reaper ARG...", reaper.Run), loadAppArmorCommand(), loadDRBDCommand(),
+		helperCommand("reaper ARG...", reaper.Run), loadAppArmorCommand(), loadDRBDCommand(), deputyCommand(),
 	)
 }
 

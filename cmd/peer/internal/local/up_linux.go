@@ -16,7 +16,9 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/daemon/systemd"
+	"starling.dev/starling/feature/containers/oci"
 	"starling.dev/starling/feature/sites"
+	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/peer/gossip/join"
 )
@@ -171,6 +173,16 @@ func serveSitesCommand() *cobra.Command {
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)).With("part", "sites")
 			// These are pipes to a peer that may end first. A failed write to the command's output would end the sites too.
 			return sites.Serve(cmd.Context(), os.Stdin, os.Stdout, log)
+		},
+	}
+}
+
+// deputyCommand looks after the volumes and their pods while no peer runs.
+func deputyCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "deputy DIR NAMESPACE", Hidden: true, Args: cobra.ExactArgs(2),
+		Run: func(cmd *cobra.Command, args []string) {
+			volumes.Deputize(cmd.Context(), args[0], func() { _ = oci.ResumeAll(args[1]) }) // the next peer tries again
 		},
 	}
 }

@@ -17,6 +17,7 @@ type Workstation struct{}
 // linuxOnly lists the commands that a workstation lacks.
 var linuxOnly = []string{
 	"up", "join", "install", "leave", "lab", "sim", "logger", "guard", "reaper", "serve-sites", "load-apparmor", "load-drbd", "demo-image",
+	"deputy",
 }
 
 func (Workstation) AddCommands(_ *command.Parts, root *cobra.Command) {

@@ -3,7 +3,6 @@ package specs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -25,6 +24,8 @@ import (
 const forkHelp = "Make a new project with the specs, images, configs, secrets and data of another, and wait until it runs.\n" +
 	"Each volume is copied at its own instant, with the short pause of a snapshot, on the machine that has it.\n" +
 	"The fork gets a copy of the source's quota and limits on machines. If the command is interrupted, the fork is whole or absent.\n\n" +
+	"With --at, each volume gets its last state up to that time, from those that `peer volume history` lists. One without any is\n" +
+	"empty. The specs and secrets are those of that time, too.\n\n" +
 	"A fork is fenced: its pods reach only each other, and what --allow names. Its schedules, backups, updates, alerts and\n" +
 	"published ports are off, and its sites have only the hosts of --host, with a password. That holds for all later deploys.\n" +
 	"`peer explain namespace.lifecycle.fork` lists the details.\n\n" +
@@ -47,11 +48,12 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 	req, f := &apiv1.ForkRequest{}, forkFlags{sleep: 15 * time.Minute, timeout: defaultTimeout}
 	cmd := &cobra.Command{
 		Use: "fork SOURCE NAME | --lift NAME", Short: "Make a fenced copy of a project, with its data", Long: forkHelp,
-		Example: "  peer fork shop shop-pr-42 --host pr-42.example.com --for 3d\n  peer fork shop drill --from-backup\n" +
+		Example: "  peer fork shop shop-pr-42 --host pr-42.example.com --for 3d\n" +
+			"  peer fork shop before --at 14:06\n  peer fork shop drill --from-backup\n" +
 			"  peer fork shop staging --refresh --allow smtp.example.com:587",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Author = c.Conn.Author()
-			if err := f.complete(cmd, args, req); err != nil {
+			if err := f.complete(cmd, c.Clock, args, req); err != nil {
 				return err
 			}
 			return runFork(cmd.Context(), c, req, f)
@@ -66,7 +68,7 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 	flags.Var(command.Duration{To: &f.lifetime}, "for", "delete it with its data this long after its last deploy; 0s means never")
 	flags.Var(command.Duration{To: &f.sleep}, "sleep", "stop its apps with ports after this long without a connection; 0s keeps them awake")
 	flags.BoolVar(&f.fromBackup, "from-backup", false, "restore the volumes' backups instead; volumes without any are empty")
-	flags.StringVar(&f.at, "at", "", "with --from-backup: the last backups up to this time, as in \"2026-03-01 04:00\"")
+	flags.StringVar(&f.at, "at", "", "take the data, specs and secrets of this `TIME`, as in 14:06, \"yesterday 14:06\" or 20m")
 	flags.BoolVar(&f.empty, "empty", false, "copy no data")
 	flags.BoolVar(&req.Refresh, "refresh", false, "replace the data of a fork that exists")
 	flags.BoolVar(&req.Lift, "lift", false, "make a fork an ordinary project, which has no fence and never expires")
@@ -74,6 +76,7 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 	flags.Var(command.Duration{To: &f.timeout}, "timeout", "how long to wait for its workloads, after the copy")
 	c.AddDryRunFlag(cmd)
 	cmd.MarkFlagsMutuallyExclusive("from-backup", "empty")
+	cmd.MarkFlagsMutuallyExclusive("at", "empty")
 	for _, other := range []string{"host", "public", "allow", "for", "sleep", "from-backup", "at", "empty", "refresh"} {
 		cmd.MarkFlagsMutuallyExclusive("lift", other)
 	}
@@ -81,7 +84,7 @@ func ForkCommand(c *command.Parts) *cobra.Command {
 }
 
 // complete adds the arguments and the flags to a request.
-func (f forkFlags) complete(cmd *cobra.Command, args []string, req *apiv1.ForkRequest) error {
+func (f forkFlags) complete(cmd *cobra.Command, clock terminal.Clock, args []string, req *apiv1.ForkRequest) error {
 	project := func(arg string) string { return strings.TrimPrefix(arg, "project/") }
 	switch {
 	case req.GetLift() && len(args) == 1:
@@ -97,14 +100,13 @@ func (f forkFlags) complete(cmd *cobra.Command, args []string, req *apiv1.ForkRe
 	} else if f.empty {
 		req.Data = apiv1.ForkData_FORK_DATA_EMPTY
 	}
-	if f.at != "" {
-		end, ok := volumes.EndOf(f.at)
-		if !ok || end.UnixMilli() <= 0 {
-			return fmt.Errorf("--at %s is no time; write it as in \"2026-03-01 04:00\" or 2026-03-01", f.at)
+	if cmd.Flags().Changed("at") {
+		at, err := clock.At(f.at)
+		if err != nil {
+			return err
 		}
-		req.BeforeMs = end.UnixMilli()
+		req.BeforeMs, req.BackupsBeforeMs = at.Last.UnixMilli()+1, at.LastForBackups.UnixMilli()+1
 	}
-
 	if cmd.Flags().Changed("public") {
 		req.Public = &f.public
 	}
@@ -138,6 +140,7 @@ func runFork(ctx context.Context, c *command.Parts, req *apiv1.ForkRequest, f fo
 	if err != nil {
 		return err
 	}
+	c.Term.Print(otherCopies(plan, done))
 	c.Term.Warn(done.GetApplied().GetWarnings())
 	if req.GetLift() {
 		c.Term.Say("%s is an ordinary project. Give it files with hosts and ports of its own, and deploy them with --prune; until then, "+

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/past"
 	"starling.dev/starling/kinds/project/fork"
 )
 
@@ -44,7 +45,7 @@ func forkPlan(req *apiv1.ForkRequest, plan *apiv1.ForkResponse) string {
 
 	lines("objects", countKinds(plan.GetObjects())...)
 	for _, v := range plan.GetVolumes() {
-		lines("data", describeCopy(v, req.GetData() == apiv1.ForkData_FORK_DATA_BACKUPS))
+		lines("data", describeCopy(v))
 	}
 	lines("fence", f.DescribeFence())
 	lines("sites", describeSites(f))
@@ -77,15 +78,31 @@ func countKinds(keys []*apiv1.Key) []string {
 	return []string{strings.Join(parts, ", ")}
 }
 
-func describeCopy(v *apiv1.VolumeSnapshot, fromBackup bool) string {
+func describeCopy(v *apiv1.VolumeSnapshot) string {
 	key, size := client.KeyOf(v.GetKey()), api.FormatBytesRounded(v.GetUsed())
 	switch {
-	case fromBackup:
+	case v.GetKind() == string(past.Backup):
 		return fmt.Sprintf("%s: its backup of %s, restored on %s", key, time.UnixMilli(v.GetTimeMs()).Format(time.DateTime), v.GetMachine())
+	case v.GetKind() != "":
+		const format = "%s: as of %s, from the %s %s/%s (%s)"
+		return fmt.Sprintf(format, key, time.UnixMilli(v.GetTimeMs()).Format(past.Layout), v.GetKind(), v.GetMachine(), v.GetName(), size)
 	case v.GetCopied() == 0 && v.GetUsed() > 0:
 		return fmt.Sprintf("%s: %s on %s, in shared blocks, from a snapshot at its own instant", key, size, v.GetMachine())
 	}
 	return fmt.Sprintf("%s: %s on %s, copied from a snapshot at its own instant", key, size, v.GetMachine())
+}
+
+// otherCopies describes the earlier states that a fork has got instead of those in its plan, as when a snapshot has ended meanwhile.
+func otherCopies(plan, done *apiv1.ForkResponse) (text string) {
+	for _, got := range done.GetVolumes() {
+		isPlanned := slices.ContainsFunc(plan.GetVolumes(), func(v *apiv1.VolumeSnapshot) bool {
+			return client.KeyOf(v.GetKey()) == client.KeyOf(got.GetKey()) && v.GetMachine() == got.GetMachine() && v.GetName() == got.GetName()
+		})
+		if !isPlanned && got.GetKind() != "" && got.GetKind() != string(past.Backup) {
+			text += "instead, " + describeCopy(got) + "\n"
+		}
+	}
+	return text
 }
 
 func describeSites(f fork.Fork) string {

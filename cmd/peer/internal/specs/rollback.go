@@ -70,7 +70,7 @@ func RollbackCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().StringVar(&to, "to", "", "the revision to restore (default: the previous one)")
 	cmd.Flags().Var(command.Duration{To: &timeout}, "timeout", "of a project: "+stallUsage)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
-	cmd.Flags().BoolVar(&withData, "with-data", false, "restore the volumes too, from the snapshots of an apply or a deploy with --snapshot")
+	cmd.Flags().BoolVar(&withData, "with-data", false, "restore the volumes too, from the snapshots that a new image or --snapshot has taken")
 	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "with --with-data: don't ask")
 	return cmd
 }

@@ -13,7 +13,7 @@ import (
 
 func snapshotFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("snapshot", false, "first take snapshots of the volumes that the changed workloads and their dependencies use; "+
-		"with =false, none even of those that always get one")
+		"with =false, none at all")
 }
 
 // snapshotChoice returns whether the flag asks for snapshots, or for none. Without the flag, both are false.

@@ -8,30 +8,54 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/client/past"
 )
 
 // Clock tells the time, and parses the times that a person types.
 type Clock struct{ Now func() time.Time }
 
-// timeLayouts lists the forms of a time without a zone, and how long each lasts.
+// timeLayouts lists the forms of a time, and how long each lasts.
 var timeLayouts = []struct {
 	layout string
 	length time.Duration
-}{{time.DateTime, time.Second}, {"2006-01-02 15:04", time.Minute}, {time.DateOnly, 24 * time.Hour}}
+}{
+	{time.DateTime + "Z07:00", 0}, {time.DateTime + " Z07:00", 0}, {time.DateTime, time.Second},
+	{"2006-01-02 15:04Z07:00", time.Minute}, {"2006-01-02 15:04 Z07:00", time.Minute}, {"2006-01-02 15:04", time.Minute},
+	{"2006-01-02 3:04PM", time.Minute}, {"2006-01-02 3:04 PM", time.Minute},
+	{time.DateOnly, 24 * time.Hour},
+}
 
-// period returns the first and the last instant of a day, minute or second of this computer's clock. A time with a zone is
-// one instant.
-func (c Clock) period(text string) (first, last time.Time, ok bool) {
-	if t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1)); err == nil {
-		return t, t, true
+// timeOfDay matches a time without a date, as in 14:06, and a day's name with or without one.
+var timeOfDay = regexp.MustCompile(`(?i)^(today|yesterday)?,? *(?:at +)?(\d\d?:\d\d.*)?$`)
+
+// withDate writes out the date of a time that has none, or only the name of a day.
+func (c Clock) withDate(text string) string {
+	m := timeOfDay.FindStringSubmatch(text)
+	if m == nil || text == "" {
+		return text
 	}
+	day := c.Now()
+	if strings.EqualFold(m[1], "yesterday") {
+		day = day.AddDate(0, 0, -1)
+	}
+	return strings.TrimSpace(day.Format(time.DateOnly) + " " + m[2])
+}
+
+// period returns the first and the last instant of a day, minute or second of this computer's clock. A time with seconds and a zone,
+// or with a fraction of a second, is one instant.
+func (c Clock) period(text string) (first, last time.Time, ok bool) {
+	text = strings.ToUpper(c.withDate(strings.TrimSpace(text)))
+	text = strings.Replace(strings.Replace(text, " UTC", "Z", 1), "T", " ", 1)
 
 	for _, l := range timeLayouts {
-		t, err := time.ParseInLocation(l.layout, strings.Replace(text, "T", " ", 1), c.Now().Location())
+		t, err := time.ParseInLocation(l.layout, text, c.Now().Location())
 		if err != nil {
 			continue
 		}
 
+		if l.length == 0 || t.Nanosecond() != 0 {
+			return t, t, true
+		}
 		next := t.Add(l.length)
 		if l.layout == time.DateOnly {
 			next = t.AddDate(0, 0, 1) // not every day has 24 hours
@@ -83,6 +107,34 @@ func (c Clock) bounds(flag, text string) (start, end int64, err error) {
 	}
 	start = c.Now().Add(-d).UnixMilli()
 	return start, start + 1, nil
+}
+
+// At parses the --at of a volume's past: a time, or a duration before now. A minute stands for its beginning, since the mistake to undo
+// may have followed within it. A day and a second stand for their ends.
+func (c Clock) At(text string) (past.Moment, error) {
+	first, last, ok := c.period(text)
+	if !ok {
+		ago, err := ParseDuration(strings.TrimSuffix(text, " ago"))
+		if err != nil || ago < 0 {
+			return past.Moment{}, fmt.Errorf(`--at %s is no time; write it as in 14:06, "yesterday 14:06", 20m or "2026-03-01 14:06"`, text)
+		}
+		first = c.Now().Add(-ago)
+		return past.Moment{Last: first, LastForBackups: first}, nil
+	}
+
+	isMinute := last.Sub(first) == time.Minute-time.Millisecond
+	switch {
+	case first.After(c.Now()):
+		const format = `the time %s has not come yet: it is %s on this computer; write "yesterday 14:06", or add a zone as in 14:06+02:00`
+		return past.Moment{}, fmt.Errorf(format, text, c.Now().Format("2006-01-02 15:04 MST"))
+	case first.Unix() <= 0:
+		return past.Moment{}, fmt.Errorf("--at %s is too long ago", text)
+	case isMinute:
+		return past.Moment{Last: first, LastForBackups: last}, nil
+	case first.Equal(last) && !strings.Contains(text, "."):
+		last = last.Add(time.Second - time.Millisecond)
+	}
+	return past.Moment{Last: last, LastForBackups: last}, nil
 }
 
 // ParseDuration reads a duration as in specs, or whole days, as in 90d.

@@ -1,16 +1,15 @@
 package volumes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/past"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -42,16 +41,22 @@ func (v Volume) withBackups(ctx context.Context) (state, error) {
 	return s, err
 }
 
-func (v Volume) backups(ctx context.Context, verify bool) ([]*apiv1.VolumeBackup, error) {
-	s, machine, err := v.worker(ctx)
+func (v Volume) allBackups(ctx context.Context, verify bool) ([]*apiv1.VolumeBackup, error) {
+	_, machine, err := v.worker(ctx)
 	if err != nil {
 		return nil, err
 	}
 	got, err := v.Peer.Backups(ctx, &apiv1.BackupsRequest{Key: v.Key, Machine: machine, Verify: verify})
-	if err == nil && len(got.GetBackups()) == 0 {
-		err = api.Errorf(api.NotFound, "%s has no backup yet; `peer volume backup` makes one", s.Key)
-	}
 	return got.GetBackups(), err
+}
+
+// backups is like allBackups, and fails if there is none.
+func (v Volume) backups(ctx context.Context, verify bool) ([]*apiv1.VolumeBackup, error) {
+	list, err := v.allBackups(ctx, verify)
+	if err == nil && len(list) == 0 {
+		err = api.Errorf(api.NotFound, "%s has no backup yet; `peer volume backup` makes one", client.KeyOf(v.Key))
+	}
+	return list, err
 }
 
 func timeOf(b *apiv1.VolumeBackup) time.Time {
@@ -84,30 +89,6 @@ func (v Volume) Verify(ctx context.Context) error {
 	return err
 }
 
-// EndOf returns the end of the day, the minute or the second that a text names, and whether it names one.
-// The default zone is the local one.
-func EndOf(text string) (time.Time, bool) {
-	for layout, lasts := range map[string]time.Duration{
-		time.DateTime + "Z07:00": time.Second, time.DateTime: time.Second, "2006-01-02 15:04": time.Minute, time.DateOnly: 24 * time.Hour,
-	} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, "T", " ", 1), time.Local); err == nil {
-			return t.Add(lasts), true
-		}
-	}
-	return time.Time{}, false
-}
-
-// choose returns the backup with an ID, or the last one up to a time, or for "" the last one.
-func choose(list []*apiv1.VolumeBackup, at string) (*apiv1.VolumeBackup, error) {
-	until, _ := EndOf(at) // it may be an ID
-	for _, b := range slices.Backward(list) {
-		if at == "" || b.GetId() == at || timeOf(b).Before(until) {
-			return b, nil
-		}
-	}
-	return nil, api.Errorf(api.NotFound, "--at %s: there is no such backup; give an ID, or a time such as %q, which is that of the first one", at, timeOf(list[0]).Format(time.DateTime))
-}
-
 // ambiguous fails if a volume that began empty has backups of its own, after those of an earlier volume. In a new
 // cluster, the last one is rarely what a person wants. It also fails if another cluster has added the last backup.
 func ambiguous(s state, list []*apiv1.VolumeBackup) error {
@@ -125,48 +106,19 @@ func ambiguous(s state, list []*apiv1.VolumeBackup) error {
 	return nil
 }
 
-// Restore replaces the data with that of a backup, or creates a new volume with it.
-func (v Volume) Restore(ctx context.Context, at, as string) error {
-	list, err := v.backups(ctx, false)
-	if err != nil {
-		return err
-	}
-	b, err := choose(list, at)
-	s, failed := v.state(ctx)
-	if err = cmp.Or(err, failed); err == nil && at == "" {
-		err = ambiguous(s, list)
-	}
-	if err != nil {
-		return err
-	}
-
-	message := "restore backup " + b.GetId()
-	if as != "" {
-		return v.createSibling(ctx, as, message, func(into Volume) (volume.Request, error) { return v.fetch(ctx, b, into) })
-	}
-	request, err := v.fetch(ctx, b, v)
-	if err != nil {
-		return err
-	}
-	if err := v.replace(ctx, message, request); err != nil {
-		return err
-	}
-	v.Say("Its pods restart with the restored data. The earlier data was set aside; see `peer volume ls`.")
-	return nil
-}
-
 // fetch sets the data of a backup aside for a volume, and returns the request to continue from it.
-func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume) (volume.Request, error) {
+func (v Volume) fetch(ctx context.Context, b past.State, into Volume) (volume.Request, error) {
 	s, machine, err := into.worker(ctx)
 	if err != nil {
 		return volume.Request{}, err
 	}
-	v.Say("fetching backup %s of %s on %s", b.GetId(), timeOf(b).Format(time.RFC3339), machine)
-	got, err := v.Peer.Backups(ctx, &apiv1.BackupsRequest{Key: v.Key, Machine: machine, Fetch: b.GetId(), Into: into.Key})
+	v.Say("fetching backup %s of %s on %s", b.Name, b.Time.Format(time.RFC3339), machine)
+	got, err := v.Peer.Backups(ctx, &apiv1.BackupsRequest{Key: v.Key, Machine: machine, Fetch: b.Name, Into: into.Key})
 	if s.Size > 0 && client.Is(err, api.VolumeFull) {
-		err = fmt.Errorf("backup %s does not fit into %s; increase the size of %s, and restore again", b.GetId(), api.FormatBytes(s.Size), client.KeyOf(v.Key))
+		const format = "backup %s does not fit into %s; increase the size of %s, and restore again"
+		err = fmt.Errorf(format, b.Name, api.FormatBytes(s.Size), client.KeyOf(v.Key))
 	} else if err == nil && got.GetData() == "" {
-		err = fmt.Errorf("%s does not find the backup %s", machine, b.GetId())
+		err = fmt.Errorf("%s does not find the backup %s", machine, b.Name)
 	}
 	return volume.Request{Machine: machine, From: got.GetData()}, err
 }

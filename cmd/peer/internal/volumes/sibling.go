@@ -49,8 +49,13 @@ func (v Volume) RecoverAs(ctx context.Context, data, name string) error {
 
 	message := "continue from " + data + " of " + client.KeyOf(v.Key).String()
 	return v.createSibling(ctx, name, message, func(into Volume) (volume.Request, error) {
-		v.Say("copying %s", data)
-		got, err := v.Peer.DuplicateData(ctx, &apiv1.DuplicateDataRequest{Key: v.Key, Machine: d.GetMachine(), Name: d.GetName(), Into: name})
-		return volume.Request{Machine: d.GetMachine(), From: got.GetName()}, err
+		return v.duplicate(ctx, d.GetMachine(), d.GetName(), into)
 	})
+}
+
+// duplicate sets a copy of some data aside for a volume, and returns the request to continue from it.
+func (v Volume) duplicate(ctx context.Context, machine, data string, into Volume) (volume.Request, error) {
+	v.Say("copying %s/%s", machine, data)
+	got, err := v.Peer.DuplicateData(ctx, &apiv1.DuplicateDataRequest{Key: v.Key, Machine: machine, Name: data, Into: into.Key.GetName()})
+	return volume.Request{Machine: machine, From: got.GetName()}, err
 }

@@ -10,7 +10,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/past"
 	"starling.dev/starling/client/text"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/internal/syncs"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
@@ -26,6 +28,8 @@ type Volume struct {
 	Say   func(format string, args ...any)
 	// Style fits tables to a terminal.
 	Style text.Style
+	// Clock reads the times that a person types.
+	Clock terminal.Clock
 }
 
 // state is a volume with its steps.
@@ -231,7 +235,7 @@ func (v Volume) worker(ctx context.Context) (state, string, error) {
 
 // find returns the data with a name such as m2/1.
 func (v Volume) find(ctx context.Context, name string) (*apiv1.VolumeData, error) {
-	got, err := v.Peer.Volumes(ctx, &apiv1.VolumesRequest{})
+	got, err := v.Peer.Volumes(ctx, &apiv1.VolumesRequest{PastOf: v.Key})
 	for _, d := range got.GetData() {
 		if client.KeyOf(d.GetKey()) == client.KeyOf(v.Key) && d.GetMachine()+"/"+d.GetName() == name {
 			return d, nil
@@ -255,7 +259,13 @@ func (v Volume) Recover(ctx context.Context, data string) error {
 		if risk := riskOf(s.State, d); risk != "" {
 			v.Say("warning: %s %s", data, risk)
 		}
+		if states := past.List([]*apiv1.VolumeData{d}, nil); len(states) > 0 {
+			v.sayChoice(states[0], states[0].Time)
+		}
 		r = volume.Request{Machine: d.GetMachine(), From: d.GetName()}
+		if d.GetRole() == string(past.Timed) {
+			r, err = v.duplicate(ctx, d.GetMachine(), d.GetName(), v)
+		}
 	}
 	if err != nil {
 		return err

@@ -23,6 +23,18 @@ type Copy struct {
 	Bytes int64
 }
 
+// History is that of a volume whose home is this machine, and that should have one.
+type History struct {
+	Volume api.Key
+	// IsPlain says that its files can't share blocks. Obstacle says why those of a new volume could not either, or is "".
+	IsPlain  bool
+	Obstacle string
+	// Failure is why the last attempts have failed, or "".
+	Failure string
+	// Rest is the time between two snapshots if that exceeds a minute. Work and Pause are the cost of one.
+	Rest, Work, Pause time.Duration
+}
+
 // Token is a token with which a client has logged in at this machine.
 type Token struct {
 	Now  time.Time

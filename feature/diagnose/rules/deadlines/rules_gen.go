@@ -14,6 +14,11 @@ var CopyRules = rules.Set[Copy]{
 	copyStale,
 }
 
+// HistoryRules holds the rules over [History].
+var HistoryRules = rules.Set[History]{
+	historyLimited,
+}
+
 // TokenRules holds the rules over [Token].
 var TokenRules = rules.Set[Token]{
 	tokenEnding,

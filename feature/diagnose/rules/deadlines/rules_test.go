@@ -9,5 +9,6 @@ import (
 func TestRules(t *testing.T) {
 	rulestest.Run(t, AsideRules)
 	rulestest.Run(t, CopyRules)
+	rulestest.Run(t, HistoryRules)
 	rulestest.Run(t, TokenRules)
 }

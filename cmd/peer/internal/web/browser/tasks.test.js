@@ -100,7 +100,7 @@ task("open a terminal", async ({ page, click, sees }) => {
 task("restore a volume", async ({ page, click, sees, dialog, menu }) => {
   await click("link", "Volumes", menu);
   await click("link", "db-0-data", page.getByRole("table"));
-  await click("button", "Restore");
+  await click("button", "Restore", page.getByRole("region", { name: "Earlier states" }).getByRole("row", { name: /backup/ }));
   await click("button", "Run", dialog);
   await sees("Done", dialog);
 

@@ -57,7 +57,7 @@
  * @typedef {{timeNs: string, stream: string, line: string, pod: string, container: string, machine: string, resolves: boolean}} LogLine
  * @typedef {{sources: LogLine[], sourceOf: number[], timesNs: string[], lengths: number[], text: string}} LogBatch
  * @typedef {{key: Key, machine: string, name: string, role: string, timeMs: string, used: string, size: string,
- *   sync?: string, syncPercent?: string, countedMs?: string}} VolumeData
+ *   sync?: string, syncPercent?: string, countedMs?: string, own?: string}} VolumeData
  */
 
 export {};

@@ -9,7 +9,8 @@ import { Charts } from "../panels/charts.js";
 import { Editor } from "../panels/editor.js";
 import { Lifecycle } from "../panels/graph.js";
 import { History } from "../panels/history.js";
-import { Backups, Certificate, Copies, PodsHere, Routes, Runs } from "../panels/kinds.js";
+import { Certificate, Copies, PodsHere, Routes, Runs } from "../panels/kinds.js";
+import { Past } from "../panels/past.js";
 import { Leftovers } from "../panels/leftovers.js";
 import { Logs } from "../panels/logs.js";
 import { groupsOf, Pods } from "../panels/pods.js";
@@ -30,7 +31,7 @@ const workloads = ["Deployment", "Job", "Pod"];
 const measured = [...workloads, "Machine", "Site", "Volume"];
 
 /** @type {Record<string, ((props: {of: Item}) => Children)[]>} */
-const panels = { Job: [Runs], Site: [Routes], Volume: [Backups, Copies], Machine: [PodsHere], Secret: [Values] };
+const panels = { Job: [Runs], Site: [Routes], Volume: [Copies, Past], Machine: [PodsHere], Secret: [Values] };
 
 /** @param {{of: Item}} props */
 function Particulars({ of }) {

@@ -4,7 +4,6 @@ import { useCluster } from "../core/cluster.js";
 import { duration, figure, size } from "../core/format.js";
 import { html } from "../core/html.js";
 import { child, field, keyText, members, shortName } from "../core/keys.js";
-import { CommandButton } from "../parts/command.js";
 import { Card, Table } from "../parts/layout.js";
 import { answered, Badge, Empty, EmptyOnceLoaded, Failed, Link, MachineLink, None, Time } from "../parts/notes.js";
 
@@ -90,34 +89,6 @@ export function Certificate({ of: { fields, status } }) {
   if ("spec.tls.secret" in fields) return `from the secret ${field(fields, "spec.tls.secret")}`;
   if (field(fields, "spec.tls.passthrough")) return "the pod's";
   return html`<span class="muted">${"spec.tls.acme.email" in fields ? "not issued yet" : "none"}</span>`;
-}
-
-/** @param {{of: Item}} props */
-export function Backups({ of }) {
-  const machine = field(of.status, "status.machine");
-  const wanted = "spec.backup.to" in of.fields && machine;
-  const answer = useAnswer("backups", wanted ? { key: of.key, machine } : undefined, of.status["status.backup.snapshot"]);
-
-  /** @param {string} id */
-  const restore = (id) => ({
-    title: `Restore ${keyText(of.key)}`, args: ["volume", "restore", keyText(of.key), "--at", id], danger: true,
-    effect: "Its pods restart with the data of this backup. The present data is set aside, not deleted.",
-  });
-  /** @type {Column<{id: string, timeMs: string}>[]} */
-  const columns = [
-    { title: "Backup", cell: ({ id }) => html`<code>${id.slice(0, 8)}</code>` },
-    { title: "Made", cell: ({ timeMs }) => html`<${Time} ms=${timeMs} />` },
-    { title: "Time", cell: ({ timeMs }) => new Date(Number(timeMs)).toLocaleString(), style: "minor" },
-    { title: "Actions", cell: ({ id }) => html`<${CommandButton} command=${restore(id)}>Restore<//>`, style: "buttons" },
-  ];
-
-  return html`<${Card} title="Backups">
-    ${wanted
-      ? answered(answer, ({ backups }) => (backups.length > 0
-        ? html`<${Table} label="Backups" columns=${columns} rows=${[...backups].reverse()} />`
-        : html`<${Empty} title="There is no backup yet" />`))
-      : html`<${Empty} title="This volume has no backups">Set <code>backup.to</code> in its spec.<//>`}
-  <//>`;
 }
 
 /** @param {VolumeData} d */
