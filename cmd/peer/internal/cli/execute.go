@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +21,7 @@ import (
 func Run(ctx context.Context, build command.Build, args []string) int {
 	term := &terminal.Terminal{
 		In: os.Stdin, Out: os.Stdout, Errs: os.Stderr,
-		Color: terminal.Colored(), Screen: terminal.IsScreen(), Width: terminal.Columns(), Clock: terminal.Clock{Now: time.Now},
+		Color: terminal.Colored(), Screen: terminal.IsScreen(), Width: terminal.Columns(), Clock: terminal.SystemClock(),
 	}
 	return runLine(ctx, command.NewParts(build, term, os.Getenv, local.ThisComputer()), args)
 }

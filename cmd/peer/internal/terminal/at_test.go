@@ -44,3 +44,17 @@ func TestAtRefusesWhatIsNoPastTime(t *testing.T) {
 		}
 	}
 }
+
+func TestATimeNeedsItsOwnZoneIfTZIsUnknown(t *testing.T) {
+	c := Clock{Now: berlin.Now, UnknownZone: "CET-1CEST"}
+	for text, isRefused := range map[string]bool{"14:06": true, "2026-03-01": true, "14:06+01:00": false, "2026-03-01T02:00:02Z": false} {
+		_, at := c.At(text)
+		_, since := c.Since(text)
+		_, revision := c.RevisionOrTime(text)
+		for _, err := range []error{at, since, revision} {
+			if isRefused != (err != nil) || (isRefused && !strings.Contains(err.Error(), "TZ=CET-1CEST")) {
+				t.Errorf("%q gives %v", text, err)
+			}
+		}
+	}
+}

@@ -1,7 +1,9 @@
 package terminal
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -12,7 +14,23 @@ import (
 )
 
 // Clock tells the time, and parses the times that a person types.
-type Clock struct{ Now func() time.Time }
+type Clock struct {
+	Now func() time.Time
+	// UnknownZone is a value of TZ that names no zone. Times then need their own.
+	UnknownZone string
+}
+
+// namesUTC matches the values of TZ that mean UTC.
+var namesUTC = regexp.MustCompile(`^:?(UTC|GMT)?[+-]?0*$`)
+
+// SystemClock returns this computer's clock.
+func SystemClock() Clock {
+	c := Clock{Now: time.Now}
+	if tz := os.Getenv("TZ"); time.Local.String() == "UTC" && !namesUTC.MatchString(tz) { // Go takes UTC for what it can't load
+		c.UnknownZone = tz
+	}
+	return c
+}
 
 // timeLayouts lists the forms of a time, and how long each lasts.
 var timeLayouts = []struct {
@@ -41,9 +59,11 @@ func (c Clock) withDate(text string) string {
 	return strings.TrimSpace(day.Format(time.DateOnly) + " " + m[2])
 }
 
+var errNoTime = errors.New("no time")
+
 // period returns the first and the last instant of a day, minute or second of this computer's clock. A time with seconds and a zone,
-// or with a fraction of a second, is one instant.
-func (c Clock) period(text string) (first, last time.Time, ok bool) {
+// or with a fraction of a second, is one instant. Other text gives errNoTime.
+func (c Clock) period(text string) (first, last time.Time, err error) {
 	text = strings.ToUpper(c.withDate(strings.TrimSpace(text)))
 	text = strings.Replace(strings.Replace(text, " UTC", "Z", 1), "T", " ", 1)
 
@@ -52,17 +72,21 @@ func (c Clock) period(text string) (first, last time.Time, ok bool) {
 		if err != nil {
 			continue
 		}
+		if c.UnknownZone != "" && !strings.HasSuffix(l.layout, "Z07:00") {
+			const format = "TZ=%s is no name of a time zone; set one such as Europe/Berlin, or write the time as in \"2026-03-01 14:06+01:00\""
+			return first, last, fmt.Errorf(format, c.UnknownZone)
+		}
 
 		if l.length == 0 || t.Nanosecond() != 0 {
-			return t, t, true
+			return t, t, nil
 		}
 		next := t.Add(l.length)
 		if l.layout == time.DateOnly {
 			next = t.AddDate(0, 0, 1) // not every day has 24 hours
 		}
-		return t, next.Add(-time.Millisecond), true
+		return t, next.Add(-time.Millisecond), nil
 	}
-	return first, last, false
+	return first, last, errNoTime
 }
 
 // timeLike matches other ways to write dates and times. No revision has such a form.
@@ -70,8 +94,8 @@ var timeLike = regexp.MustCompile(`[:/ ]|\d[-.]\d+[-.]\d`)
 
 // RevisionOrTime returns a revision as it is, and a time in the form of the API. A day stands for its end.
 func (c Clock) RevisionOrTime(text string) (string, error) {
-	if _, last, ok := c.period(text); ok {
-		return last.Format(time.RFC3339Nano), nil
+	if _, last, err := c.period(text); !errors.Is(err, errNoTime) {
+		return last.Format(time.RFC3339Nano), err
 	}
 
 	if timeLike.MatchString(text) {
@@ -97,8 +121,8 @@ func (c Clock) bounds(flag, text string) (start, end int64, err error) {
 	if text == "" {
 		return 0, 0, nil
 	}
-	if first, last, ok := c.period(text); ok {
-		return first.UnixMilli(), last.UnixMilli() + 1, nil
+	if first, last, err := c.period(text); !errors.Is(err, errNoTime) {
+		return first.UnixMilli(), last.UnixMilli() + 1, err
 	}
 
 	d, err := ParseDuration(text)
@@ -112,8 +136,8 @@ func (c Clock) bounds(flag, text string) (start, end int64, err error) {
 // At parses the --at of a volume's past: a time, or a duration before now. A minute stands for its beginning, since the mistake to undo
 // may have followed within it. A day and a second stand for their ends.
 func (c Clock) At(text string) (past.Moment, error) {
-	first, last, ok := c.period(text)
-	if !ok {
+	first, last, err := c.period(text)
+	if errors.Is(err, errNoTime) {
 		ago, err := ParseDuration(strings.TrimSuffix(text, " ago"))
 		if err != nil || ago < 0 {
 			return past.Moment{}, fmt.Errorf(`--at %s is no time; write it as in 14:06, "yesterday 14:06", 20m or "2026-03-01 14:06"`, text)
@@ -124,6 +148,8 @@ func (c Clock) At(text string) (past.Moment, error) {
 
 	isMinute := last.Sub(first) == time.Minute-time.Millisecond
 	switch {
+	case err != nil:
+		return past.Moment{}, err
 	case first.After(c.Now()):
 		const format = `the time %s has not come yet: it is %s on this computer; write "yesterday 14:06", or add a zone as in 14:06+02:00`
 		return past.Moment{}, fmt.Errorf(format, text, c.Now().Format("2006-01-02 15:04 MST"))
