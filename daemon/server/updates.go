@@ -30,7 +30,9 @@ func (s *Server) Update(ctx context.Context, req *apiv1.UpdateRequest) (*apiv1.A
 	change.Message = cmp.Or(req.GetMessage(), change.Message)
 	change.Snapshot = !req.GetNoSnapshot()
 	change.Record.Namespace, change.Record.TrialMs = key.Namespace, req.GetTrialMs()
-	out, err := s.changes.Write(ctx, changes.SetOf(req.GetAuthor(), change))
+	set := changes.SetOf(req.GetAuthor(), change)
+	set.TagPrefix = record.UpdateTag
+	out, err := s.changes.Write(ctx, set)
 	if api.CodeOf(err) == api.Conflict {
 		return nil, rpc.Error(api.Errorf(api.Overtaken, "another change of the project came first; nothing was changed. Try again"))
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -230,6 +231,8 @@ func (k Known) keepsSnapshot(d *record.Data) time.Duration {
 		return 0
 	case d.Volume == k.Deleted:
 		return volume.Kept
+	case strings.HasPrefix(d.Tag, record.UpdateTag):
+		return k.snapshots().MaxAgeOfUpdates
 	}
 	return k.snapshots().MaxAge
 }

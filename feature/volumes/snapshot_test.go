@@ -51,6 +51,30 @@ func TestSnapshotsAreBoundedByCountAndAge(t *testing.T) {
 	want(2*time.Hour, "2")
 }
 
+func TestTheSnapshotOfAnUpdateEndsWithTheHistory(t *testing.T) {
+	for _, c := range []struct {
+		tag, field, value string
+		stays             bool
+	}{
+		{tag: record.UpdateTag + "1"},
+		{tag: record.UpdateTag + "1" + host.RetryTag},
+		{tag: "ADA", stays: true},
+		{record.UpdateTag + "1", "spec.snapshots.always", api.Bool(true), true},
+		{record.UpdateTag + "1", "spec.snapshots.maxAge", api.Duration(48 * time.Hour), true},
+	} {
+		s, k, _ := holding(t)
+		s.Pause = func(context.Context, string, bool) error { return nil }
+		k.Live.Fields = api.Fields{"spec.history": api.Duration(0), c.field: c.value}
+		taken, err := TakeSnapshot(t.Context(), s, k.Live.Key, c.tag)
+		must(t, err)
+
+		must(t, s.Tidy(t.Context(), time.Hour))
+		if stays := existsAfter(t, s, volume.Kept, string(s.name(k.Live.Key).disk(&taken))); stays != c.stays {
+			t.Errorf("%+v: it stays: %t", c, stays)
+		}
+	}
+}
+
 func TestUpdatesAndRetriesEvictNoSnapshotOfAPerson(t *testing.T) {
 	s, k, _ := holding(t)
 	s.Pause = func(context.Context, string, bool) error { return nil }

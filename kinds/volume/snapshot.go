@@ -54,13 +54,17 @@ type SnapshotPolicy struct {
 	// Keep limits their number on one machine, and MaxAge their age.
 	Keep   int64
 	MaxAge time.Duration
+	// MaxAgeOfUpdates is for those that an update has taken. Unless the spec asks for them, they go no further back than the history.
+	MaxAgeOfUpdates time.Duration
 }
 
 // Snapshots returns the policy of a volume with these fields.
 func Snapshots(f api.Fields) SnapshotPolicy {
-	return SnapshotPolicy{
-		Always: fields.VolumeSpec(f).Snapshots().Always(),
-		Keep:   cmp.Or(fields.VolumeSpec(f).Snapshots().Keep(), 3),
-		MaxAge: cmp.Or(fields.VolumeSpec(f).Snapshots().MaxAge(), 7*24*time.Hour),
+	spec := fields.VolumeSpec(f).Snapshots()
+	p := SnapshotPolicy{Always: spec.Always(), Keep: cmp.Or(spec.Keep(), 3), MaxAge: cmp.Or(spec.MaxAge(), 7*24*time.Hour)}
+	p.MaxAgeOfUpdates = p.MaxAge
+	if !p.Always && spec.MaxAge() == 0 {
+		p.MaxAgeOfUpdates = min(p.MaxAge, max(History(f), time.Hour))
 	}
+	return p
 }

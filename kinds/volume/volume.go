@@ -127,12 +127,13 @@ func pastFields(at string) []api.Field {
 			Doc: "Whether each update of a workload that uses the volume, or depends on one that does, first takes a snapshot. " +
 				"Only workloads of the volume's namespace count."},
 		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3",
-			Doc: "How many snapshots a machine keeps; 1 to 100. Those of automatic updates count separately, and so do those of the " +
+			Doc: "How many snapshots a machine keeps; 1 to 100. Those of updates of tags count separately, and so do those of the " +
 				"retries of a failed update. They don't count against " +
 				"size, and stay behind when the volume moves. One that is too many or too old is listed as discarded for another 24h, " +
 				"as long as the disk can spare four times the space of all such snapshots."},
 		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h",
-			Doc: "How long a snapshot is kept; at least 1h. Time during which its machine's peer does not run is not counted."},
+			Doc: "How long a snapshot is kept; at least 1h. Time during which its machine's peer does not run is not counted. " +
+				"Without this field and snapshots.always, a shorter history also limits those of `peer update` and of automatic updates."},
 		{Path: at + ".backup.to", Type: api.TypeString,
 			Doc: "Where backups go: s3://HOST/BUCKET, s3+http://HOST/BUCKET, sftp://USER@HOST/PATH, or a directory that all machines have mounted. The volume gets the restic repository NAMESPACE.NAME there."},
 		{Path: at + ".backup.secret", Type: api.TypeString,

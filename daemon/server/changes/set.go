@@ -41,7 +41,7 @@ type Set struct {
 	Exempt []api.Key
 
 	Snapshots Snapshots
-	// TagPrefix begins the tags of the snapshots. It is empty for those of people.
+	// TagPrefix begins the tags of the snapshots. It is empty for those that people ask for.
 	TagPrefix string
 	// Precondition runs after the snapshots, which may take long. Its error cancels the write. Optional.
 	Precondition func(context.Context) error

@@ -29,7 +29,7 @@ func (d *Data) MayHaveHistory() bool {
 	return d.Role != Snapshot && d.Role != Replica && d.Volume != ""
 }
 
-// UpdateTag begins the tag of a snapshot that an automatic update has taken.
+// UpdateTag begins the tag of a snapshot that `peer update` or an automatic update has taken.
 const UpdateTag = "update-"
 
 // TimedTag begins the tag of a snapshot that a volume's history has got before a new image.
