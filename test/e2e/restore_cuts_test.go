@@ -54,7 +54,11 @@ func TestRollbackResumesAfterAPowerCutAtEachStage(t *testing.T) {
 		stage := restoreStages[(round+round/12)%len(restoreStages)]
 		victims := [][]int{{at}, {home, at, at%machines + 1}, {home}}[round%3]
 		t.Logf("to version %d, asked at m%d, with the data on m%d: %v lose power once %s", to, at, home, victims, stage)
-		c.rollBackUntil(t, at, home, stage, victims)
+		undone := "app"
+		if round > 0 {
+			undone = c.lastRollback(t, at, "app")
+		}
+		c.rollBackUntil(t, undone, at, home, stage, victims)
 
 		ownStart := fmt.Sprintf("%d found %[1]d", to)
 		var lines []string
@@ -84,7 +88,7 @@ const (
 var restoreStages = []string{requested, halted, swapped, announced}
 
 // rollBackUntil starts a rollback at a machine, cuts the power of some machines as soon as it has reached a stage, and starts them again.
-func (c *cluster) rollBackUntil(t *testing.T, at, home int, stage string, victims []int) {
+func (c *cluster) rollBackUntil(t *testing.T, undone string, at, home int, stage string, victims []int) {
 	t.Helper()
 	onDisk := func() string { return c.homeOnDisk(t, home) }
 	restoreOf := func(s seen) string { return s.GetObject().GetFields()[volume.FieldRestore] }
@@ -92,7 +96,7 @@ func (c *cluster) rollBackUntil(t *testing.T, at, home int, stage string, victim
 	before, data := c.current(t, at, "volume/app-0-data"), onDisk()
 
 	ended := make(chan answer, 1) // the command's only answer
-	go func() { ended <- c.ask(t, at, "", "rollback", "app", "--with-data", "--yes") }()
+	go func() { ended <- c.ask(t, at, "", "rollback", undone, "--with-data", "--yes") }()
 	asked := c.await(t, at, "volume/app-0-data", "being restored", func(s seen) bool { return restoreOf(s) != restoreOf(before) })
 	switch id := api.Fields(asked.GetObject().GetFields()).Strings(volume.FieldRestore)[0]; stage {
 	case halted:

@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -61,8 +62,16 @@ func TestRollbackWithData(t *testing.T) {
 	c.awaitReady(t, 1, "deployment/shop")
 	answers("select string_agg(id || name, ',') from people", "1Ada")
 
-	says(t, c.must(t, 3, "rollback", "default", "--with-data", "--yes"), "volume/pg-0-data is restored")
+	says(t, c.must(t, 3, "rollback", c.lastRollback(t, 3, "default"), "--with-data", "--yes"), "volume/pg-0-data is restored")
 	answers("select string_agg(people::text, '' order by id) from people", "(1)(2)")
+}
+
+// lastRollback repeats a rollback with data, and returns the change set that its refusal names.
+func (c *cluster) lastRollback(t *testing.T, at int, of string) string {
+	t.Helper()
+	again := c.ask(t, at, "", "rollback", of, "--with-data", "--yes")
+	refuses(t, again, "is a rollback with data already; nothing was changed")
+	return regexp.MustCompile(`peer rollback (\w+) --with-data`).FindStringSubmatch(again.String())[1]
 }
 
 // rollBackThroughAPowerCut cuts the power of the volume's machine while the pods stop for a rollback with data.

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,11 +106,12 @@ spec:
 
 	t.Log("The volume goes back, and that can be undone.")
 	execute("insert into t values (99)")
-	says(t, c.must(t, 3, "volume", "restore", "shop/pg-0-data", "--at", good), "timed snapshot", "as of")
+	newer := c.dataOf(t, "shop")["home"][0]
+	undo := "peer volume recover volume/shop/pg-0-data " + newer.GetMachine() + "/" + newer.GetName()
+	says(t, c.ask(t, 3, "", "volume", "restore", "shop/pg-0-data", "--at", good).String(), "exit code 0", "timed snapshot", "as of", undo)
 	until(t, "the rows are back", func() bool { return c.number(t, "shop", count) == 34 })
 	says(t, c.must(t, 3, "volume", "history", "shop/pg-0-data"), "timed snapshot", "set aside")
-	aside := c.dataOf(t, "shop")["set aside"][0]
-	c.must(t, 3, "volume", "recover", "shop/pg-0-data", aside.GetMachine()+"/"+aside.GetName())
+	c.must(t, 3, strings.Fields(undo)[1:]...)
 	until(t, "the newer row is back", func() bool { return c.number(t, "shop", count) == 1 })
 
 	t.Log("A new image takes a snapshot without --snapshot.")
@@ -117,4 +119,7 @@ spec:
 	execute("drop table t")
 	says(t, c.must(t, 2, "rollback", "deployment/shop/files", "--with-data", "--yes"), "volume/shop/pg-0-data is restored")
 	until(t, "the table is back", func() bool { return c.number(t, "shop", count) == 1 })
+
+	removal := c.ask(t, other(newer.GetMachine()), "", "machine", "remove", newer.GetMachine())
+	refuses(t, removal, "volume/shop/pg-0-data will be cut off from its timed snapshots", "add --yes")
 }

@@ -30,7 +30,9 @@ func settingsFor(c *peer.Core, req *apiv1.ForkRequest) (f fork.Fork, exists bool
 	copiesSites := (req.GetPublic() && !f.Public) || slices.ContainsFunc(req.GetHosts(), func(host string) bool { return host != none })
 	switch {
 	case len(confine.Objects(c, source)) == 0 && (!exists || req.GetRefresh() || copiesSites):
-		return f, exists, api.Errorf(api.NotFound, "the project %s has no objects; `peer get namespaces` lists the projects", source)
+		const format = "the project %s has no objects; `peer get namespaces` lists the projects, and `peer rollback project/%[1]s` " +
+			"brings back a deleted one"
+		return f, exists, api.Errorf(api.NotFound, format, source)
 	case isCopy: // its admins could otherwise let out the secrets of its source
 		return f, exists, api.Errorf(api.Invalid, "%s is a fork itself; nothing was changed. Fork its source %s instead", source, above.Source)
 	case isTaken(c, name) && f.Source != source:

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 )
@@ -22,6 +24,11 @@ type Point struct {
 	retries []string
 	// cancelled means that it is a restore that was ended before all its volumes had switched.
 	cancelled bool
+}
+
+// IsRestore reports whether the change set is a rollback with data, so that a return to the point would undo that.
+func (p Point) IsRestore() bool {
+	return slices.ContainsFunc(p.Snapshots, func(s Snapshot) bool { return strings.HasPrefix(s.From, host.FromVersion) })
 }
 
 // Snapshot is the data of one volume at a point.

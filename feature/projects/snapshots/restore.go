@@ -127,6 +127,11 @@ func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p
 	for _, s := range p.Snapshots {
 		fault = cmp.Or(fault, caller.May(auth.NeedFor(auth.Change, s.Volume)))
 	}
+	if fault == nil && p.IsRestore() && req.GetChangeSet() == "" && req.GetTo() == "" { // a pipeline may repeat a command
+		const format = "the last change with snapshots is a rollback with data already; nothing was changed. " +
+			"To undo that, run `peer rollback %s --with-data`"
+		return p, api.Errorf(api.Invalid, format, p.Set)
+	}
 	return p, fault
 }
 

@@ -43,6 +43,9 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 				sayHomes(c, name, homes)
 				return errors.New("nothing was changed; to go on without a terminal, add --yes")
 			}
+			for _, key := range volumes.HistoriesOn(cmd.Context(), c.Conn.Peer(), name) {
+				c.Term.Say("%s will be cut off from its timed snapshots on %s; see `peer volume history %[1]s`", key, name)
+			}
 			if asks {
 				if err := askToRemove(cmd.Context(), c, name, homes, secrets); err != nil {
 					return err

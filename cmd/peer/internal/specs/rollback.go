@@ -27,7 +27,8 @@ const rollbackHelp = "Restore an earlier spec as a new revision, for one object,
 	"rollback itself.\n\n" +
 	"No rollback deletes a volume or a secret. One that was deleted in the last 24 hours comes back with its data.\n\n" +
 	"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
-	"The newer data is set aside; the same command undoes that. The name of a project stands for its last such change set.\n\n" +
+	"The name of a project stands for its last such change set. The newer data is set aside; to undo that, name the\n" +
+	"change set of the rollback.\n\n" +
 	"Such a rollback consumes the snapshots, moves the volumes back to their machines, and runs changed jobs again. It\n" +
 	"waits for each machine with one of the pods or volumes, and resumes after a power cut. Nothing fails over until the\n" +
 	"volumes have been copied again."

@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/past"
 	"starling.dev/starling/kinds/host"
 	"starling.dev/starling/kinds/volume"
 )
@@ -78,4 +79,24 @@ func HomesOn(ctx context.Context, peer *client.Client, machine string) (keys []a
 		}
 	}
 	return keys, err
+}
+
+// HistoriesOn returns the volumes that have timed snapshots on a machine, as far as that can be found out.
+func HistoriesOn(ctx context.Context, peer *client.Client, machine string) (keys []api.Key) {
+	all, _ := peer.Volumes(ctx, &apiv1.VolumesRequest{})
+	asked := map[string]bool{}
+	for _, d := range all.GetData() {
+		namespace := d.GetKey().GetNamespace()
+		if d.GetMachine() != machine || asked[namespace] {
+			continue
+		}
+		asked[namespace] = true
+		got, _ := peer.Volumes(ctx, &apiv1.VolumesRequest{PastOf: client.KeyTo(volume.Key(namespace, ""))})
+		for _, state := range got.GetData() {
+			if state.GetMachine() == machine && state.GetRole() == string(past.Timed) {
+				keys = append(keys, client.KeyOf(state.GetKey()))
+			}
+		}
+	}
+	return slices.Compact(keys)
 }

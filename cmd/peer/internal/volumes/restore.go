@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/past"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/kinds/volume/record"
 )
 
 // Restore replaces the data with an earlier state, or creates a new volume with that. at is a time, the ID of a state, or "" for the
@@ -36,11 +37,24 @@ func (v Volume) Restore(ctx context.Context, at, as string) error {
 	if err != nil {
 		return err
 	}
+	newer := v.homeID(ctx)
 	if err := v.replace(ctx, message, request); err != nil {
 		return err
 	}
-	v.Say("Its pods restart with the restored data. The earlier data was set aside; see `peer volume ls`.")
+	v.Say("Its pods restart with the restored data. The newer data was set aside; `peer volume recover %s %s` returns to it.",
+		client.KeyOf(v.Key), cmp.Or(newer, "DATA"))
 	return nil
+}
+
+// homeID returns the ID of the data that the pods use, or "" if no reachable machine has that.
+func (v Volume) homeID(ctx context.Context) string {
+	got, _ := v.Peer.Volumes(ctx, &apiv1.VolumesRequest{PastOf: v.Key}) // the caller notices errors by its own calls
+	for _, d := range got.GetData() {
+		if d.GetRole() == string(record.Home) {
+			return d.GetMachine() + "/" + d.GetName()
+		}
+	}
+	return ""
 }
 
 // choose returns the state that a value of --at names.
