@@ -58,7 +58,7 @@ func writeImages(file, program string, refs []string) error {
 }
 
 // buildOnce makes a file with build. The processes of one run of scripts/test share such files by name, in the directory
-// STARLING_BUILT. Each gets a copy.
+// STARLING_BUILT. Each gets a hard link, so that all labs run the program from the same pages.
 func buildOnce(name, file string, build func(file string) error) error {
 	dir := os.Getenv("STARLING_BUILT")
 	if dir == "" {
@@ -73,12 +73,12 @@ func buildOnce(name, file string, build func(file string) error) error {
 
 	shared := filepath.Join(dir, name)
 	if _, err := os.Stat(shared); err == nil {
-		return exec.Command("cp", shared, file).Run()
+		return os.Link(shared, file)
 	}
 	if err := build(file); err != nil {
 		return err
 	}
-	return exec.Command("cp", file, shared).Run()
+	return os.Link(file, shared)
 }
 
 // compile builds the program with a version.

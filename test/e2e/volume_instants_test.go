@@ -29,7 +29,7 @@ type ledger struct{ begun, acked []time.Time }
 
 // keep writes until stop is closed.
 func (l *ledger) keep(t *testing.T, stop <-chan struct{}, write func(n int) error) {
-	for syncs.After(t.Context(), 20*time.Millisecond) {
+	for syncs.After(t.Context(), 50*time.Millisecond) {
 		select {
 		case <-stop:
 			return

@@ -34,7 +34,7 @@ func create(t *testing.T, in Installer, program, script string) (*Contexts, erro
 	dir := t.TempDir()
 	scripts := map[string]string{"id": "echo 0", "sudo": "echo a password is required >&2; exit 1"}
 	scripts[program] = script
-	for _, name := range strings.Fields("id sudo systemctl containerd runc nft ip conntrack peer " + program) {
+	for _, name := range strings.Fields("id sudo systemctl containerd runc nft ip conntrack restic mkfs.xfs peer " + program) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+scripts[name]), 0o700); err != nil {
 			t.Fatal(err)
 		}
