@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/feature/volumes"
 	"starling.dev/starling/kinds/level"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -50,6 +51,7 @@ func KnownVolume(c *peer.Core, key api.Key) (k volumes.Known) {
 			k.Restores += id.String() + " "
 		}
 		k.Wanted = k.Live.Receives(c.Self().Name)
+		k.RuledOut = !selector.Of(c.Cluster(nil), key.Namespace).Allows(c.Cluster(nil), c.Self().Name)
 		hold, _ := seen.Eval.Step(volume.StepHold)
 		k.Surplus = !k.Live.Wants(c.Self().Name) && k.Live.Held() && hold.State == lifecycle.StateDone && seen.Eval.Silent == ""
 	}

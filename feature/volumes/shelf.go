@@ -129,7 +129,7 @@ func (h held) lacksRoomForHistory() error {
 func (n *volumeDir) keepsForHistory(d *record.Data, known Known) bool {
 	isCopy := known.role(d) == record.Copy || known.role(d) == record.Partial
 	k := n.disk(d)
-	if !isCopy || known.Live == nil || d.Volume != known.Live.ID || known.isFork() || k.mount() != nil {
+	if !isCopy || known.Live == nil || d.Volume != known.Live.ID || known.isFork() || known.RuledOut || k.mount() != nil {
 		return false
 	}
 	list, _ := n.history(k).List() // thin reports the error

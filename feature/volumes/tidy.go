@@ -33,6 +33,8 @@ type Known struct {
 	Deleted string
 	// Surplus means that the live volume is safe elsewhere, and needs no copy on this machine.
 	Surplus bool
+	// RuledOut means that the volume's namespace does not allow this machine.
+	RuledOut bool
 	// Restores names the restores that the cluster has been through, separated by spaces.
 	Restores string
 	// Disposable has the IDs of the volumes of forks that have had the name, separated by spaces.

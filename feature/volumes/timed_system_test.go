@@ -157,6 +157,30 @@ func TestFieldTurnsAHistoryOff(t *testing.T) {
 	}
 }
 
+func TestAFormerHomeKeepsItsHistoryUnlessTheNamespaceRulesItOut(t *testing.T) {
+	for _, ruledOut := range []bool{false, true} {
+		m := newMachine(t, "16G")
+		key, dir := m.add("db", 0)
+		must(t, m.write(dir+"/table", 1))
+		m.tick()
+		must(t, m.name(key).update(0, func(r *record.Record) error {
+			r.Data[0].Role, r.Data[0].Users = record.Copy, nil
+			return nil
+		}))
+		m.Known = func(ctx context.Context, key api.Key) Known {
+			known := m.known(ctx, key)
+			known.Surplus, known.RuledOut = true, ruledOut
+			return known
+		}
+
+		must(t, m.Tidy(t.Context(), surplusKept))
+
+		if _, gone := os.Stat(dir + "/table"); (gone != nil) != ruledOut || (len(m.snapshots(key)) == 0) != ruledOut {
+			t.Errorf("ruled out: %t; the file: %v; the history: %v", ruledOut, gone, m.snapshots(key))
+		}
+	}
+}
+
 func TestPodsGoOnWhenAPauseEndsAlthoughItsWorkDoesNot(t *testing.T) {
 	m := newMachine(t, "1G")
 	ctx, end := context.WithCancel(t.Context())

@@ -115,8 +115,8 @@ func pastFields(at string) []api.Field {
 				"minute, in one pause with the others of its project on that machine. After an hour, one an hour is left, and after a " +
 				"day, one a day. Files that a program has erased stay in them. They take at most a quarter of the disk's free space, " +
 				"or the unused part of a size, and the oldest go before a write would fail. A volume gets fewer if one takes more than " +
-				"4% of the time between two, or pauses its pods for over 1s. They stay behind when the volume moves. " +
-				"A volume with sync gets none."},
+				"4% of the time between two, or pauses its pods for over 1s. They stay behind when the volume moves, " +
+				"unless its namespace rules that machine out. A volume with sync gets none."},
 		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",
 			Doc: "Whether timed snapshots, copies and backups show a single instant, as databases need it. The pods are paused while a " +
 				"snapshot is made, for at most 10s. Unless the volume has a size, or is in a pool or on XFS or btrfs, a snapshot takes " +
