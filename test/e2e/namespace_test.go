@@ -102,7 +102,7 @@ func TestNamespaceKeepsToItsMachines(t *testing.T) {
 	c.await(t, 1, "pod/bank/teller", "on m2", func(s seen) bool { return s.ready() && s.status("machine") == "m2" })
 	until(t, "the member has erased the secret, and dropped the site", func() bool { return values(3) == 0 && !serves(3) })
 
-	said := c.ask(t, 1, "", "machine", "remove", "m3").String()
+	said := c.ask(t, 1, "", "machine", "remove", "m3", "--yes").String()
 	if says(t, said, "exit code 0", "machine/m3 removed"); strings.Contains(said, "secret/bank") {
 		t.Errorf("the removal lists a secret that the member doesn't have: %s", said)
 	}

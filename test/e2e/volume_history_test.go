@@ -120,6 +120,8 @@ spec:
 	says(t, c.must(t, 2, "rollback", "deployment/shop/files", "--with-data", "--yes"), "volume/shop/pg-0-data is restored")
 	until(t, "the table is back", func() bool { return c.number(t, "shop", count) == 1 })
 
+	t.Log("A drain leaves the history behind, so the removal of the machine asks.")
+	c.must(t, 1, "machine", "drain", newer.GetMachine())
 	removal := c.ask(t, other(newer.GetMachine()), "", "machine", "remove", newer.GetMachine())
 	refuses(t, removal, "volume/shop/pg-0-data will be cut off from its timed snapshots", "add --yes")
 }

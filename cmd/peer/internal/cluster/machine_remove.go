@@ -43,9 +43,6 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 				sayHomes(c, name, homes)
 				return errors.New("nothing was changed; to go on without a terminal, add --yes")
 			}
-			for _, key := range volumes.HistoriesOn(cmd.Context(), c.Conn.Peer(), name) {
-				c.Term.Say("%s will be cut off from its timed snapshots on %s; see `peer volume history %[1]s`", key, name)
-			}
 			if asks {
 				if err := askToRemove(cmd.Context(), c, name, homes, secrets); err != nil {
 					return err
@@ -74,7 +71,7 @@ func machineRemoveCommand(c *command.Parts) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, which the machine's log and peer why show")
 	c.AddYesFlag(cmd)
-	cmd.Flag("yes").Usage = "don't ask. Without a terminal, a machine that runs and has the data of volumes needs this"
+	cmd.Flag("yes").Usage = "don't ask. Without a terminal, a machine that runs and has the data or the history of volumes needs this"
 	return cmd
 }
 
@@ -86,6 +83,10 @@ func sayUnmoved(ctx context.Context, c *command.Parts, machine string) (found bo
 			c.Term.Say("%s will be cut off from %s/%s (%s)", client.KeyOf(d.GetKey()), machine, d.GetName(), d.GetRole())
 			found = true
 		}
+	}
+	for _, key := range volumes.HistoriesOn(ctx, c.Conn.Peer(), machine) {
+		c.Term.Say("%s will be cut off from its timed snapshots on %s; see `peer volume history %[1]s`", key, machine)
+		found = true
 	}
 	return found
 }
