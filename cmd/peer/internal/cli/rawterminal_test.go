@@ -59,6 +59,12 @@ func TestExecHandsTheTerminalOver(t *testing.T) {
 		if size := first.GetStart().GetSize(); !first.GetStart().GetTty() || size.GetWidth() != 80 || size.GetHeight() != 24 {
 			t.Errorf("it starts as %v, want a terminal of 80x24", first.GetStart())
 		}
+		if err := s.Send(&apiv1.ExecOutput{Stdout: []byte("$ ")}); err != nil {
+			return err
+		}
+		if _, err := io.ReadFull(keyboard, make([]byte, len("$ "))); err != nil { // once the prompt shows, the terminal is raw
+			return err
+		}
 		if _, err := io.WriteString(keyboard, "\x03"); err != nil {
 			return err
 		}
@@ -76,7 +82,10 @@ func TestExecHandsTheTerminalOver(t *testing.T) {
 		}
 		return s.Send(&apiv1.ExecOutput{Exited: true})
 	}}
-	execute(t, f.serve(t), typed{args: []string{"exec", "-it", "web", "--", "sh"}, in: terminal}).wantOut(t)
+	var errs buffer
+	if code := (typed{args: []string{"exec", "-it", "web", "--", "sh"}, in: terminal}).run(f.serve(t), terminal, &errs); code != 0 {
+		t.Errorf("the exit code is %d: %s", code, &errs)
+	}
 	after, err := term.GetState(int(terminal.Fd()))
 	if err != nil {
 		t.Fatal(err)
