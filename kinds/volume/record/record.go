@@ -302,7 +302,8 @@ func (r *Record) Close(volume string, live host.Volume) error {
 		return nil
 	}
 	if len(d.Users) > 0 && (live.ID == volume || live.Claim.Machine == "") {
-		return fmt.Errorf("%w; `peer status` shows pods that can't follow it, and `peer volume cancel` ends a request", ErrInUse)
+		const format = "waiting, since %w; if that lasts, `peer status` shows the cause, and `peer volume cancel` ends a request"
+		return fmt.Errorf(format, ErrInUse)
 	}
 	d.Closed = true
 	return nil

@@ -84,8 +84,8 @@ func describeCopy(v *apiv1.VolumeSnapshot) string {
 	case v.GetKind() == string(past.Backup):
 		return fmt.Sprintf("%s: its backup of %s, restored on %s", key, time.UnixMilli(v.GetTimeMs()).Format(time.DateTime), v.GetMachine())
 	case v.GetKind() != "":
-		const format = "%s: as of %s, from the %s %s/%s (%s)"
-		return fmt.Sprintf(format, key, time.UnixMilli(v.GetTimeMs()).Format(past.Layout), v.GetKind(), v.GetMachine(), v.GetName(), size)
+		const format = "%s: as of %s, from %s/%s (%s, %s)"
+		return fmt.Sprintf(format, key, time.UnixMilli(v.GetTimeMs()).Format(past.Layout), v.GetMachine(), v.GetName(), v.GetKind(), size)
 	case v.GetCopied() == 0 && v.GetUsed() > 0:
 		return fmt.Sprintf("%s: %s on %s, in shared blocks, from a snapshot at its own instant", key, size, v.GetMachine())
 	}

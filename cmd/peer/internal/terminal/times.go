@@ -26,7 +26,7 @@ var namesUTC = regexp.MustCompile(`^:?(UTC|GMT)?[+-]?0*$`)
 // SystemClock returns this computer's clock.
 func SystemClock() Clock {
 	c := Clock{Now: time.Now}
-	if tz := os.Getenv("TZ"); time.Local.String() == "UTC" && !namesUTC.MatchString(tz) { // Go takes UTC for what it can't load
+	if tz := os.Getenv("TZ"); time.Local.String() == "UTC" && !namesUTC.MatchString(tz) { // Go uses UTC for an unknown zone
 		c.UnknownZone = tz
 	}
 	return c

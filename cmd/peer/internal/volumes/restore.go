@@ -118,7 +118,7 @@ func (v Volume) lastBackup(ctx context.Context, s state) (past.State, error) {
 // sayChoice names the instant of a state. [Volume.fetch] does that for a backup.
 func (v Volume) sayChoice(from past.State, instant time.Time) {
 	if from.Kind != past.Backup && !instant.IsZero() {
-		v.Print(fmt.Sprintf("the %s %s has the data as of %s\n", from.Kind, from.ID(), instant.Format(past.Layout)))
+		v.Print(fmt.Sprintf("%s (%s) has the data as of %s\n", from.ID(), from.Kind, instant.Format(past.Layout)))
 	}
 }
 
