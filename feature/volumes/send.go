@@ -142,8 +142,7 @@ func (s *Store) send(ctx context.Context, h held, round round) error {
 	if err == nil {
 		last, _ := h.n.bases.Load(round.To)
 		before, _ := last.(base)
-		sent.rest = max(roundRest*time.Since(began), pauseRest*pause)
-		sent.restsUntil = time.Now().Add(min(sent.rest, before.rest)) // a single large round, such as the first, delays nothing
+		sent.noteCost(before, began, time.Since(began), pause)
 		h.n.bases.Store(round.To, sent)
 	}
 	s.thin(ctx, h.Key)

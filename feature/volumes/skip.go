@@ -9,8 +9,14 @@ import (
 
 // Unless the spec sets every, the log offers a round of copies every few seconds, and the home takes those that are worth their cost.
 
-// The time after a round is at least roundRest times its duration, and pauseRest times its pause.
-const roundRest, pauseRest = 3, 30
+// The time from the start of a round to the next one is at least roundRest times its duration, and pauseRest times its pause.
+const roundRest, pauseRest = 2, 30
+
+// noteCost sets the rest after a round. A single large round, such as the first, delays nothing.
+func (b *base) noteCost(before base, began time.Time, took, pause time.Duration) {
+	b.rest = max(roundRest*took, pauseRest*pause)
+	b.restsUntil = began.Add(min(b.rest, before.rest))
+}
 
 // maySkip reports whether a machine's copy can do without this round.
 func (s *Store) maySkip(ctx context.Context, v host.Volume, send host.Send) bool {

@@ -89,7 +89,7 @@ func placeFields(at string) []api.Field {
 				"A disk that hangs causes a failover only if the peer's own data is on it. A machine keeps at most 256 such volumes and copies."},
 		{Path: at + ".every", Type: api.TypeDuration, Computed: "15s to 5m",
 			Doc: "The time between two updates of the copies. By default it is 15s while the volume changes, and longer if an update takes " +
-				"over 5s or pauses the pods for over 0.5s. It is 5m for a volume that can have no history. Where this reference " +
+				"over 7.5s or pauses the pods for over 0.5s. It is 5m for a volume that can have no history. Where this reference " +
 				"calculates with every, the default counts as 5m. " +
 				"Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
 				"An orderly shutdown sends a last one, and so does a machine with a full disk before a failover. It has no effect with sync."},
