@@ -41,7 +41,7 @@ func limitedHistory(s *lifecycle.Scene, v State) (list []finding.Finding) {
 		if f.Code == historyLimited && f.Machine == v.Home() {
 			list = append(list, finding.Finding{
 				Object: v.Key, Code: historyLimited, Severity: finding.Notice, Machine: f.Machine, Remedy: f.Remedy,
-				Sentence: fmt.Sprintf("%s: %s", v.Key, f.Sentence),
+				Sentence: f.Sentence,
 			})
 		}
 	}

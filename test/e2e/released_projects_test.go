@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
@@ -115,7 +116,10 @@ func (c *cluster) deployProjectsWithDataAgain(t *testing.T) {
 // convertData converts the volumes of applyProjectsWithData, and checks that they can have a history, and have their notes.
 func (c *cluster) convertData(t *testing.T) {
 	t.Helper()
-	for volume := range c.placesOfData(t) {
+	for volume, dir := range c.placesOfData(t) {
+		if !extents.Comparable(dir) {
+			c.checkLacksHistory(t, volume)
+		}
 		c.must(t, 1, "volume", "convert", volume)
 	}
 	for volume, dir := range c.placesOfData(t) {
@@ -124,6 +128,19 @@ func (c *cluster) convertData(t *testing.T) {
 		}
 	}
 	c.deployProjectsWithDataAgain(t)
+}
+
+// checkLacksHistory checks that `peer why` says so, and names the volume once. Its machine looks every 30 seconds.
+func (c *cluster) checkLacksHistory(t *testing.T, volume string) {
+	t.Helper()
+	var why string
+	untilWithin(t, 2*time.Minute, volume+" is known to have no history", func() bool {
+		why = c.ask(t, 1, "", "why", "--details", volume).out
+		return strings.Contains(why, "it has no history")
+	})
+	if strings.Contains(why, volume+": "+volume) {
+		t.Errorf("the remark repeats the name: %s", why)
+	}
 }
 
 // placesOfData returns the directory of each volume's home. Each machine of a lab has its own.

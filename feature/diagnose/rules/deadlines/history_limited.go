@@ -29,7 +29,8 @@ var historyLimited = rules.Rule[History]{
 			const format = "its history gets a snapshot only every %s, since one takes %s, and pauses its pods for %s"
 			f.Sentence = fmt.Sprintf(format, api.FormatDuration(h.Rest.Round(time.Minute)), h.Work.Round(100*time.Millisecond),
 				h.Pause.Round(10*time.Millisecond))
-			f.Remedy = finding.Run("Keep files that rarely change in a volume of their own; see %s.", "peer explain volume.spec.history")
+			const advice = "If it has many files that rarely change, give those a volume of their own; see %s."
+			f.Remedy = finding.Run(advice, "peer explain volume.spec.history")
 		default:
 			return nil
 		}
